@@ -18,8 +18,9 @@ def a_new_disk_fills_until_it_is_nearly_as_full_as_the_others():
         files = {f"/f{i}": os.urandom(32 << 20) for i in range(8)}
         for path, data in files.items():
             c.skua("put", path, input=data)
-        disks = {d["id"]: d for d in c.status()["disks"]}
-        assert share(disks[new]) < 0.01 and all(share(d) > 0.2 for i, d in disks.items() if i != new), disks
+        # Disks report their use with their next heartbeat.
+        wait_for(lambda: all(share(d) > 0.2 for d in c.status()["disks"] if d["id"] != new), 30, "the use of the other disks")
+        assert next(share(d) for d in c.status()["disks"] if d["id"] == new) < 0.01
         c.skua("admin", "set-up", "--disk", new)
         wait_for(lambda: c.status()["repair"]["rebalancing"]["bytes_per_s"] > 0, 30, "blocks that move")
         assert "rebalancing: " in c.skua("status", "-v").stdout.decode()
