@@ -59,6 +59,7 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
 Task<Result<>> Client::start(u64 limit_ns) {
     cluster.start();
     metadata.reservations().start();
+    metadata.locks().start();
     auto arrived = co_await cluster.waitForMap(limit_ns);
     co_return arrived;
 }
@@ -66,6 +67,7 @@ Task<Result<>> Client::start(u64 limit_ns) {
 void Client::stop() {
     cluster.stop();
     metadata.reservations().stop();
+    metadata.locks().stop();
     // What goes on by itself, for nobody, ends: its calls get nowhere from here on.
     metadata.caller().end();
     services.end();
@@ -73,6 +75,7 @@ void Client::stop() {
 
 Task<> Client::stopped() {
     (void)co_await metadata.reservations().stopped();
+    (void)co_await metadata.locks().stopped();
     (void)co_await metadata.spread().stopped();
     (void)co_await cluster.stopped();
     (void)co_await services.background().all();

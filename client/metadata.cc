@@ -13,6 +13,7 @@ Metadata::Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, Cl
       cluster_(cluster),
       caller_(clock, transport, cluster, client, random, limits),
       reservations_(clock, caller_),
+      locks_(clock, caller_),
       spread_(clock, cluster, caller_) {}
 
 // --- reads ---------------------------------------------------------------------------------------------
@@ -220,12 +221,14 @@ Task<Result<shard::CommitFile::Reply>> Metadata::commitFile(shard::CommitFile re
 }
 
 Task<Result<Attributes>> Metadata::setContent(shard::SetContent request) {
+    request.locks = locks_.sessionOf(request.inode);
     const GroupId group = groupOf(request.inode.shard());
     CO_TRY(auto reply, co_await commit(group, std::move(request)));
     co_return reply.attributes;
 }
 
 Task<Result<Attributes>> Metadata::editContent(shard::EditContent request) {
+    request.locks = locks_.sessionOf(request.inode);
     const GroupId group = groupOf(request.inode.shard());
     CO_TRY(auto reply, co_await commit(group, std::move(request)));
     co_return reply.attributes;

@@ -13,6 +13,7 @@
 #include <vector>
 #include "cdc/messages.h"
 #include "client/cluster.h"
+#include "client/file_locks.h"
 #include "client/reservations.h"
 #include "client/spread.h"
 #include "shard/messages.h"
@@ -48,6 +49,7 @@ public:
     Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, ClientId client, Random random, net::CallerLimits limits);
     net::GroupCaller& caller() { return caller_; }
     Reservations& reservations() { return reservations_; }
+    FileLocks& locks() { return locks_; }
     Spread& spread() { return spread_; }
 
     // --- reads -----------------------------------------------------------------------------------------
@@ -134,6 +136,7 @@ private:
     Cluster& cluster_;
     net::GroupCaller caller_;
     Reservations reservations_;
+    FileLocks locks_;
     Mend mend_;
     std::map<u64, Remembered> policies_;
     Spread spread_;

@@ -1,6 +1,8 @@
 // What the kernel and a driver say to each other beyond Debian 12's <linux/fuse.h>, which is FUSE protocol 7.38: statx (7.39,
 // Linux 6.6), and io_uring (7.42, Linux 6.14). Declared from the documented interface; the sizes are checked below.
 //
+// TMPFILE (7.37) is a CREATE whose name is "/".
+//
 // The kernel asks STATX instead of GETATTR when a program wants the time of birth. Its body begins like GETATTR's.
 //
 // A ring entry is two buffers of ours, registered once (REGISTER), then lent to the kernel and given
@@ -49,7 +51,7 @@ struct CommandArgs {
 static_assert(sizeof(EntryInfo) == 32 && sizeof(EntryHeader) == 288 && sizeof(CommandArgs) == 24);
 static_assert(offsetof(EntryHeader, info) == 256 && offsetof(CommandArgs, queue) == 16);
 
-inline constexpr u32 kStatx = 52; // opcode
+inline constexpr u32 kTmpfile = 51, kStatx = 52; // opcodes
 
 struct StatxTime {
     i64 seconds;

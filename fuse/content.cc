@@ -368,6 +368,7 @@ void Content::committed(const Attributes& attributes) {
     discard();
     commits_++;
     fresh_ = false;
+    inode_ = attributes.inode; // a new file may have got another id since
     committed_ = attributes;
     known_ = true;
     size_ = kept_ = attributes.size;

@@ -19,6 +19,9 @@ struct FileHandle {
     pid_t opener = 0;  // the thread
     bool left = false; // its process has closed it
     bool direct = false;
+    u64 number = 0;           // no other one's; owns its flock()
+    bool flocked = false;     // that was asked for
+    std::set<u64> lockOwners; // who asked for fcntl() locks through it and has not closed it
     // Or may have changed it just by opening it.
     bool writes() const { return (flags & O_ACCMODE) != O_RDONLY || (flags & (O_CREAT | O_TRUNC)); }
     bool appends() const { return flags & O_APPEND; }

@@ -12,7 +12,7 @@ constexpr u64 kLarge = 8;     // that write to disks: each may have a span in me
 constexpr std::size_t kNamed = 5;
 
 bool due(const Node& node) {
-    return !node.dropped && (node.pending || node.anyDeferred() || (node.content && node.content->dirty()));
+    return !node.dropped && !node.nameless && (node.pending || node.anyDeferred() || (node.content && node.content->dirty()));
 }
 } // namespace
 

@@ -26,7 +26,11 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
       options(std::move(o)),
       nodes(now, static_cast<u64>(options.entry_timeout * kSecond)),
       repeats(now),
-      memory(options.dirty_mib << 20) {}
+      memory(options.dirty_mib << 20) {
+    client.metadata.locks().setTold([this](const std::vector<InodeId>& inodes) { locksLost(inodes); });
+}
+
+Mount::~Mount() { client.metadata.locks().setTold({}); }
 
 void Mount::startBackground() {
     tasks_.spawn(renewHolds());
@@ -211,6 +215,49 @@ double Mount::fresh(const Node& node) {
     return std::max(0.0, options.attr_timeout - age);
 }
 
+Task<Result<>> Mount::seeUnderLock(NodePtr node, Attributes now) {
+    const bool other = node->cachedContent != now.content || node->cachedGeneration != now.generation;
+    if (node->attributes.generation <= now.generation || node->attributes.content != now.content) heardNow(node, now);
+    if (!other || node->direct > 0 || !dropPages) co_return Ok{};
+    CO_TRY_OK(co_await dropPages(node->ino));
+    node->cachedContent = now.content;
+    node->cachedGeneration = now.generation;
+    co_return Ok{};
+}
+
+Task<> Mount::dropPagesOf(u64 ino) {
+    if (dropPages) (void)co_await dropPages(ino);
+    co_return Ok{};
+}
+
+// With the node's lock.
+void Mount::discard(const NodePtr& node, const Error& why) {
+    log::error("changes are lost path={} error={}", nodes.pathOf(node), why.message());
+    node->lostBytes = why;
+    node->content->discard();
+    giveBack(*node->content);
+    changed(node);
+    node->cachedContent = ContentId(); // the kernel's pages show them, too
+    tasks_.spawn(dropPagesOf(node->ino));
+}
+
+Task<> Mount::giveUp(NodePtr node, Error why) {
+    auto turn = node->lock.acquire();
+    co_await turn;
+    Locked locked(node);
+    if (!node->pending && node->content && node->content->dirty()) discard(node, why);
+    co_return Ok{};
+}
+
+void Mount::locksLost(const std::vector<InodeId>& inodes) {
+    std::set<InodeId> written;
+    for (const NodePtr& node : nodes.all())
+        if (node->content && node->content->dirty()) written.insert(node->id);
+    // What was written under them is refused when it is committed (publishLocked).
+    for (const InodeId inode : inodes)
+        if (!written.contains(inode)) client.metadata.locks().gaveUp(inode);
+}
+
 Content& Mount::contentOf(const NodePtr& node) {
     if (!node->content) node->content = std::make_shared<Content>(client, memory, node->id, node->pending);
     return *node->content;
@@ -245,6 +292,54 @@ Task<Result<NodePtr>> Mount::makeOurs(NodePtr dir, std::string name, u32 mode, c
     changed(node);
     changedHere(dir);
     co_return node;
+}
+
+Task<Result<NodePtr>> Mount::makeNameless(NodePtr dir, u32 mode, client::Owner owner) {
+    CO_TRY(client::NewId id, co_await client.metadata.reservations().take(dir->id.shard()));
+    const NodePtr node = nodes.of(Nodes::inoOf(id.inode(InodeType::kFile)));
+    node->lookups++;
+    Attributes& a = node->attributes;
+    a.mode = S_IFREG | mode;
+    a.uid = owner.uid;
+    a.gid = owner.gid;
+    a.atime = a.mtime = a.ctime = a.birth = now();
+    node->dir = dir->id; // whose policy it has
+    node->name = "(a file without a name)";
+    node->pending = node->nameless = true;
+    node->newId = std::move(id);
+    contentOf(node);
+    changed(node);
+    co_return node;
+}
+
+Task<Result<>> Mount::giveName(NodePtr node, InodeId dir, std::string name) {
+    auto turn = node->lock.acquire();
+    co_await turn;
+    Locked locked(node);
+    if (node->dropped) co_return Error(Code::NotFound, "the file was closed before it got a name");
+    if (!node->nameless) co_return Error(Code::Conflict, "another thread gives it a name at the same time");
+    if (dir.shard() != node->dir.shard()) { // whose ids it has
+        node->content->resetStream();
+        node->contentUsed = true;
+    }
+    node->dir = dir;
+    node->name = std::move(name);
+    node->nameless = false;
+    node->linking = true;
+    node->attributes.nlink = 1;
+    nodes.addPending(node);
+    auto done = co_await publishLocked(node);
+    node->linking = false;
+    if (done) {
+        locked.unlock();
+        co_await handOverLocks(*this, node);
+        co_return Ok{};
+    }
+    nodes.removeName(node);
+    node->nameless = true;
+    node->attributes.nlink = 0;
+    node->failed = Error();
+    co_return done;
 }
 
 Task<Result<Attributes>> Mount::makeEmpty(InodeId dir, std::string name, u32 mode, client::Owner owner) {
@@ -291,6 +386,7 @@ void Mount::drop(const NodePtr& node) {
     changedDir(node->dir);
     changed(node);
     node->dropped = true;
+    node->nameless = false;
     node->attributes.nlink = 0;
     if (node->content) node->content->resetStream();
     nodes.release(node);

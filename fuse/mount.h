@@ -10,6 +10,7 @@
 #include "client/client.h"
 #include "fuse/access_times.h"
 #include "fuse/handles.h"
+#include "fuse/locks.h"
 #include "fuse/memory.h"
 #include "fuse/names.h"
 #include "fuse/nodes.h"
@@ -21,6 +22,7 @@ namespace skua::fuse {
 class Mount {
 public:
     Mount(Clock& clock, client::Client& client, MountOptions options);
+    ~Mount();
     static Mount& of(fuse_req_t req) { return *static_cast<Mount*>(fuse_req_userdata(req)); }
 
     // A request's coroutine; runs at once, up to its first wait.
@@ -86,6 +88,9 @@ public:
     NodePtr made(InodeId dir, const std::string& name, const Attributes& attributes);
     // A name that only this mount sees; counts as looked up. `truncating`: should the name turn out to be taken.
     Task<Result<NodePtr>> makeOurs(NodePtr dir, std::string name, u32 mode, client::Owner owner, bool truncating);
+    // O_TMPFILE. It is forgotten with its last close() unless giveName() makes it everybody's, whole; Exists: the name is taken.
+    Task<Result<NodePtr>> makeNameless(NodePtr dir, u32 mode, client::Owner owner);
+    Task<Result<>> giveName(NodePtr node, InodeId dir, std::string name);
     // An empty file, exclusively: Exists if the name is taken.
     Task<Result<Attributes>> makeEmpty(InodeId dir, std::string name, u32 mode, client::Owner owner);
     // The group and mode of something new in `dir`, made by (gid, mode).
@@ -111,9 +116,18 @@ public:
     // A handle of the node is closed; `commit`: what it may have written is committed, else forgotten with it.
     Task<> closed(NodePtr node, bool commit);
 
+    // What others have written is seen from now on, also in pages that the kernel has: a program has just got a lock.
+    Task<Result<>> seeUnderLock(NodePtr node, Attributes now);
+    // Changes that could not be committed before their lock was released are nobody's.
+    Task<> giveUp(NodePtr node, Error why);
+    void locksLost(const std::vector<InodeId>& inodes);
+
     Clock& clock;
     client::Client& client;
     const MountOptions options;
+    std::map<InodeId, std::weak_ptr<LocksOfFile>> locksOfFiles; // outlives the nodes
+    std::function<Task<Result<>>(u64 ino)> dropPages;           // lets the kernel forget what it has of a file; may be null
+    u64 handles = 0;                                            // numbers given
     Nodes nodes;
     Repeats repeats;
     Memory memory;
@@ -121,6 +135,7 @@ public:
     bool directIo = false;           // the kernel can map files that are open so
     Semaphore closing{256};          // async_close: commits that nobody waits for
     AccessTimes accessTimes{*this, stop_};
+    LockWaits lockWaits;
 
 private:
     Task<Result<>> commitFresh(NodePtr node);
@@ -143,6 +158,8 @@ private:
     struct Turns;
     Task<> commitInTurn(NodePtr node, Turns& turns);
     void lose(const NodePtr& node); // for uncommitted()
+    void discard(const NodePtr& node, const Error& why);
+    Task<> dropPagesOf(u64 ino);
 
     TaskGroup tasks_;
     std::vector<std::shared_ptr<Request::InFlight>> interrupted_;

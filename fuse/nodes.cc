@@ -41,13 +41,25 @@ NodePtr Nodes::of(u64 ino) {
     return node;
 }
 
+u64 Nodes::numberOf(InodeId id) const {
+    const auto other = renumbered_.find(id);
+    return other == renumbered_.end() ? inoOf(id) : other->second;
+}
+
+void Nodes::changeId(const NodePtr& node, InodeId id) {
+    if (node->id == id) return;
+    if (const auto old = renumbered_.find(node->id); old != renumbered_.end() && old->second == node->ino) renumbered_.erase(old);
+    if (inoOf(id) != node->ino && !find(id)) renumbered_[id] = node->ino;
+    node->id = id;
+}
+
 NodePtr Nodes::find(InodeId id) {
-    auto it = nodes_.find(inoOf(id));
+    auto it = nodes_.find(numberOf(id));
     return it == nodes_.end() ? nullptr : it->second;
 }
 
 NodePtr Nodes::looked(InodeId id, const Attributes& attributes, InodeId dir, const std::string& name) {
-    NodePtr node = of(inoOf(id));
+    NodePtr node = of(numberOf(id));
     node->lookups++;
     if (!node->pending) node->heard(attributes);
     hint(node, dir, name);
@@ -67,6 +79,8 @@ void Nodes::release(const NodePtr& node) {
     if (node->content && node->content->dirty() && !node->dropped) return;
     if (node->anyDeferred()) return;
     unhint(node);
+    if (const auto other = renumbered_.find(node->id); other != renumbered_.end() && other->second == node->ino)
+        renumbered_.erase(other);
     auto it = nodes_.find(node->ino);
     if (it != nodes_.end() && it->second == node) nodes_.erase(it);
 }
@@ -134,9 +148,13 @@ void Nodes::addPending(const NodePtr& node) {
     pending_[{node->dir, node->name}] = node;
 }
 
-void Nodes::removePending(const NodePtr& node) {
+void Nodes::removeName(const NodePtr& node) {
     auto it = pending_.find({node->dir, node->name});
     if (it != pending_.end() && it->second == node) pending_.erase(it);
+}
+
+void Nodes::removePending(const NodePtr& node) {
+    removeName(node);
     node->pending = false;
     node->newId = client::NewId(); // its reservation is kept as long as somebody has an id of it
 }

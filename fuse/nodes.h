@@ -16,6 +16,7 @@
 #include <vector>
 #include "core/async/sync.h"
 #include "fuse/content.h"
+#include "fuse/locks.h"
 
 namespace skua::fuse {
 
@@ -46,6 +47,8 @@ struct Node {
 
     bool pending = false;             // its name and inode are ours alone
     bool truncating = false;          // pending: made with O_TRUNC
+    bool nameless = false;            // pending: made with O_TMPFILE, and linkat() has not given it a name
+    bool linking = false;             // pending: linkat() does; a name that is taken is an error
     bool dropped = false;             // was pending, and removed: never to be committed
     bool unlinked = false;            // its last name was removed here, while it was open
     bool held = false;                // the shard was asked to keep it
@@ -57,6 +60,10 @@ struct Node {
     std::shared_ptr<Content> content; // regular files that are open, or not committed yet
     Error failed;                     // the last commit's; told by close and fsync
     bool told = false;                // somebody heard of it
+
+    std::shared_ptr<LocksOfFile> locks; // null: nobody has asked for any since it was opened
+    u32 locking = 0;                    // requests for locks that are under way
+    Error lostBytes;                    // changes were given up since it was opened: every fsync() and close() says so
 
     ContentId cachedContent; // what the kernel's pages show
     Generation cachedGeneration;
@@ -96,6 +103,9 @@ public:
     // Of a request; made if it is not there (the kernel knows more than we after a lost reply).
     NodePtr of(u64 ino);
     NodePtr find(InodeId id); // null: not known
+    // It has got another id: a name of ours was taken, or its ids came too late. The kernel keeps its number, also when it looks
+    // the file up again, unless it knows the other inode already.
+    void changeId(const NodePtr& node, InodeId id);
     // One lookup of the kernel's more.
     NodePtr looked(InodeId id, const Attributes& attributes, InodeId dir, const std::string& name);
     void forget(u64 ino, u64 lookups);
@@ -113,6 +123,7 @@ public:
     NodePtr pending(InodeId dir, const std::string& name); // null: none
     void addPending(const NodePtr& node);
     void removePending(const NodePtr& node);
+    void removeName(const NodePtr& node); // it stays pending, without one
     std::vector<NodePtr> pendingIn(InodeId dir);
     bool anyPendingIn(InodeId dir);
     // "dir/name" as far as it is known, for messages.
@@ -124,10 +135,12 @@ public:
 
 private:
     void forgetHint(const Name& name, const Node& node); // if it is this node's
+    u64 numberOf(InodeId id) const;                      // of the node that has it
 
     Clock& clock_;
     const u64 keeps_;
-    std::unordered_map<u64, NodePtr> nodes_; // by ino
+    std::unordered_map<u64, NodePtr> nodes_;      // by ino
+    std::unordered_map<InodeId, u64> renumbered_; // id -> ino, of nodes that have got another id
     std::map<Name, NodePtr> pending_;
     std::map<Name, std::weak_ptr<Node>> hints_;
     u64 tick_ = 0;

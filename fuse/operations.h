@@ -38,6 +38,9 @@ void onReaddir(fuse_req_t, fuse_ino_t, size_t size, off_t offset, fuse_file_info
 void onReaddirplus(fuse_req_t, fuse_ino_t, size_t size, off_t offset, fuse_file_info*);
 void onReleasedir(fuse_req_t, fuse_ino_t, fuse_file_info*);
 void onFsyncdir(fuse_req_t, fuse_ino_t, int data_only, fuse_file_info*);
+void onGetlk(fuse_req_t, fuse_ino_t, fuse_file_info*, struct flock*);
+void onSetlk(fuse_req_t, fuse_ino_t, fuse_file_info*, struct flock*, int waits);
+void onFlock(fuse_req_t, fuse_ino_t, fuse_file_info*, int operation);
 void onStatfs(fuse_req_t, fuse_ino_t);
 void onGetxattr(fuse_req_t, fuse_ino_t, const char* name, size_t size);
 void onSetxattr(fuse_req_t, fuse_ino_t, const char* name, const char* value, size_t size, int flags);

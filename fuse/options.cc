@@ -21,6 +21,7 @@ std::string optionHelp() {
            "sync(1) does not\n"
            "  drop_on_kill        if a program is killed while it writes a new file, the file is removed instead of kept "
            "incomplete\n"
+           "  local_locks         file locks hold between programs on this mount only, and are faster\n"
            "  hard                calls wait while servers do not respond; the program can be killed (the default)\n"
            "  soft                calls fail with EIO if servers do not respond for `timeout` seconds\n"
            "  timeout=S           for soft, in seconds (default: 30)\n"
@@ -67,6 +68,7 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
             else if (name == "async_close") options.async_close = true;
             else if (name == "drop_on_kill") options.drop_on_kill = true;
             else if (name == "soft") options.soft = true;
+            else if (name == "local_locks") options.local_locks = true;
             else if (name == "hard") options.soft = false;
             else if (name == "monitor" && !value.empty()) options.monitor = value;
             else if (name == "timeout" && number >= 1) options.timeout_s = static_cast<u64>(number);

@@ -17,6 +17,7 @@ struct MountOptions {
     bool cached = false; // also new files go through the kernel's pages
     bool async_close = false, drop_on_kill = false;
     bool soft = false;
+    bool local_locks = false;        // between programs of this mount only, as the kernel does it
     u64 timeout_s = 30;              // soft: how long a server may be away
     u64 dirty_mib = 256;             // uncommitted bytes in memory
     std::string monitor;             // address for metrics (core/net/monitor.h)

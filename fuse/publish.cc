@@ -71,7 +71,7 @@ Task<Result<>> Mount::prepareStream(NodePtr node) {
         if (node->pending) { // inode and content are of one reservation: the inode is another one from now on
             node->newId = id;
             node->contentUsed = false;
-            node->id = id.inode(InodeType::kFile);
+            nodes.changeId(node, id.inode(InodeType::kFile));
         }
     }
     content->stream() = std::make_shared<Stream>(client, content->overlay(), std::move(policy), id, id.content());
@@ -134,7 +134,7 @@ Task<Result<>> Mount::publish(NodePtr node) {
 }
 
 Task<Result<>> Mount::publishLocked(NodePtr node) {
-    if (node->dropped) co_return Ok{};
+    if (node->dropped || node->nameless) co_return Ok{};
     const std::shared_ptr<Content> content = node->content;
     const bool dirty = content && content->dirty();
     if (!node->pending && !dirty && !node->anyDeferred()) co_return Ok{};
@@ -160,6 +160,10 @@ Task<Result<>> Mount::publishLocked(NodePtr node) {
         co_return done;
     }
     if (content) content->resetStream();
+    if (content && done.code() == Code::LockLost) { // others may have had the lock since, and written
+        discard(node, done.error());
+        client.metadata.locks().gaveUp(node->id);
+    }
     node->heardAt = 0;
     node->contentUsed = true;
     node->failed = done.error();
@@ -221,13 +225,13 @@ Task<Result<>> Mount::commitFresh(NodePtr node) {
             renewIds(node, node->dir.shard());
             continue;
         }
-        if (reply.code() != Code::Exists) co_return reply.error();
+        if (reply.code() != Code::Exists || node->linking) co_return reply.error();
         // Somebody else made the name meanwhile: our bytes go over theirs. (Or we did, and did not hear of it.)
         const InodeId there = reply.error().inode;
         if (there.isDirectory()) co_return Error(Code::IsDirectory, nodes.pathOf(node));
         if (!there.isFile()) co_return reply.error();
         nodes.removePending(node);
-        node->id = there;
+        nodes.changeId(node, there);
         node->truncating = node->truncating && content->dirty();
         content->follow(there, node->truncating);
         if (!content->dirty()) { // nothing was written: it is simply theirs
@@ -426,9 +430,12 @@ Task<> Mount::closed(NodePtr node, bool commit) {
     // What was changed since the commit above, while this descriptor was still counted: with async_close that is usual.
     if (node->failed.code == Code::Ok && node->content && (commit || !node->pending)) (void)co_await publishLocked(node);
     if (node->handles > 0) co_return Ok{}; // opened again meanwhile
+    if (node->nameless) drop(node);
+    node->locks.reset(); // who still releases some has it too
     const bool lost = node->content && (node->content->dirty() || node->pending || node->anyDeferred()) && !node->dropped;
     if (lost) log::error("never committed path={} error={}", nodes.pathOf(node), node->failed.message());
-    if (lost && !node->told) lose(node);
+    if ((lost || node->lostBytes.code != Code::Ok) && !node->told) lose(node);
+    node->lostBytes = Error();
     if (node->pending) drop(node);
     forgetContent(node);
     node->failed = Error();

@@ -31,7 +31,8 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
         case FUSE_SETATTR: asked.takes_privileges = bodyOf<fuse_setattr_in>(body).valid & FATTR_KILL_SUIDGID; break;
         case FUSE_OPEN: asked.takes_privileges = bodyOf<fuse_open_in>(body).open_flags & FUSE_OPEN_KILL_SUIDGID; break;
         case FUSE_WRITE: asked.takes_privileges = bodyOf<fuse_write_in>(body).write_flags & FUSE_WRITE_KILL_SUIDGID; break;
-        case kStatx: // begins like GETATTR, which libfuse knows
+        case kTmpfile: in.opcode = FUSE_CREATE; break; // with a name that no file has
+        case kStatx:                                   // begins like GETATTR, which libfuse knows
             asked.statx = true;
             in.opcode = FUSE_GETATTR;
             break;
@@ -41,11 +42,11 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
 }
 } // namespace
 
-// One request's buffers. In memory, a page and the payload behind it:
+// One request's buffers: the kernel's header, and in memory a page and the payload behind it:
 //
-//   | EntryHeader 288 |  free  | fuse_in_header | operation | payload ... |
-//   page                       `- assembled here, so that all is contiguous, as libfuse wants it,
-//                                 though the payload stays where the kernel wrote it
+//   |  free  | fuse_in_header | operation | payload ... |
+//   page     `- assembled here, so that all is contiguous, as libfuse wants it,
+//               though the payload stays where the kernel wrote it
 //
 //   Waiting ─prepare()─> Lent ─complete(0)──> Handling ─reply()─> Waiting     over io_uring
 //      `──────────────────┴───complete(<0)──> Gone, or Idle if it could not be registered
@@ -53,8 +54,7 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
 struct Queue::Entry final : Completion {
     enum class State { Waiting, Lent, Idle, Handling, Gone };
 
-    Entry(Queue& q, std::byte* memory, State s)
-        : queue(q), header(*new(memory) EntryHeader{}), payload(memory + kHeaderPage), state(s) {}
+    Entry(Queue& q, EntryHeader& h, std::byte* memory, State s) : queue(q), header(h), payload(memory + kHeaderPage), state(s) {}
 
     void lend(io_uring_sqe* sqe) {
         std::memset(static_cast<void*>(sqe), 0, 2 * sizeof *sqe); // liburing leaves alone what an operation does not use
@@ -205,16 +205,18 @@ struct Queue::Entry final : Completion {
 Queue::Queue(Session& session, u16 number) : session_(session), number_(number) {
     const bool uring = session.overIoUring_;
     // Over io_uring, queue 0 reads besides what still comes by /dev/fuse: it needs one more buffer.
-    const unsigned count = session.options_.depth + (uring && number == 0);
+    const unsigned places = session.options_.depth + kPlacesForLocks, count = places + (uring && number == 0);
     const std::size_t stride = kHeaderPage + (session.payload_ + kHeaderPage - 1) / kHeaderPage * kHeaderPage;
     memorySize_ = count * stride;
     memory_ = mmap(nullptr, memorySize_, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
     CHECK(memory_ != MAP_FAILED);
+    (void)madvise(memory_, memorySize_, MADV_NOHUGEPAGE); // most places are hardly ever used
+    headers_ = std::make_unique<EntryHeader[]>(count);
     toLend_.reserve(count);
     idle_.reserve(count);
     for (unsigned i = 0; i < count; i++) {
-        const bool lent = uring && i < session.options_.depth;
-        entries_.emplace_back(*this, static_cast<std::byte*>(memory_) + i * stride,
+        const bool lent = uring && i < places;
+        entries_.emplace_back(*this, headers_[i], static_cast<std::byte*>(memory_) + i * stride,
                               lent ? Entry::State::Waiting : Entry::State::Idle);
         (lent ? toLend_ : idle_).push_back(&entries_.back());
     }
@@ -236,6 +238,7 @@ void Queue::prepare() {
     }
     toLend_.erase(toLend_.begin(), toLend_.begin() + static_cast<std::ptrdiff_t>(said));
     if (ended_) return;
+    if (!toLend_.empty()) session_.ring_.post([] {}); // the kernel serves nobody before each queue has lent one: no rest now
     // Without a buffer for a request the thread is not woken for one.
     if (!idle_.empty()) poll(deviceReady_, POLLIN | EPOLLEXCLUSIVE, polling_);
     // The end is heard from what the kernel has of ours; if that is nothing, it must be asked for.

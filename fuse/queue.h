@@ -9,6 +9,7 @@
 #pragma once
 
 #include <list>
+#include <memory>
 #include <vector>
 #include "core/async/ring.h"
 #include "fuse/abi.h"
@@ -65,7 +66,8 @@ private:
 
     Session& session_;
     const u16 number_;
-    void* memory_ = nullptr;
+    std::unique_ptr<abi::EntryHeader[]> headers_;
+    void* memory_ = nullptr; // of the payloads; used as it is touched
     std::size_t memorySize_ = 0;
     std::list<Entry> entries_;
     std::vector<Entry*> toLend_;      // registered or committed at the next prepare()

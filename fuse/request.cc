@@ -49,6 +49,7 @@ Request::Request(Mount& mount, fuse_req_t req) : state_(std::make_shared<InFligh
         // With libfuse's locks held: it is looked at later.
         static void interrupted(fuse_req_t, void* about) {
             auto* flight = static_cast<InFlight*>(about);
+            flight->interrupted = true;
             flight->mount->interrupted(flight->shared_from_this());
         }
     };
@@ -130,6 +131,10 @@ bool Request::space(const struct statvfs& space) {
 bool Request::xattrSize(std::size_t bytes) {
     fuse_req_t req = take();
     return req && fuse_reply_xattr(req, bytes) == 0;
+}
+bool Request::lock(const struct flock& lock) {
+    fuse_req_t req = take();
+    return req && fuse_reply_lock(req, &lock) == 0;
 }
 bool Request::position(u64 offset) {
     fuse_req_t req = take();

@@ -44,9 +44,12 @@ public:
     bool space(const struct statvfs& space);
     bool xattrSize(std::size_t bytes);
     bool position(u64 offset);
+    bool lock(const struct flock& lock);
 
     fuse_req_t raw() const;
     bool answered() const { return !state_->req; } // its bytes are gone
+    // The caller has got a signal, of whatever kind; only requests that may wait for long on purpose look.
+    bool interrupted() const { return state_->interrupted; }
     pid_t pid() const { return caller_.pid; }
     uid_t uid() const { return caller_.uid; }
     gid_t gid() const { return caller_.gid; }
@@ -58,6 +61,7 @@ public:
     struct InFlight : std::enable_shared_from_this<InFlight> {
         Mount* mount = nullptr;
         fuse_req_t req = nullptr; // null: answered
+        bool interrupted = false;
         pid_t pid = 0;
     };
 

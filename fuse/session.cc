@@ -78,6 +78,17 @@ Session::~Session() {
     if (device_ >= 0) close(device_);
 }
 
+void Session::dropPages(u64 ino) const {
+    struct {
+        fuse_out_header header;
+        fuse_notify_inval_inode_out inode;
+    } message{};
+    message.header.len = sizeof message;
+    message.header.error = FUSE_NOTIFY_INVAL_INODE;
+    message.inode.ino = ino;
+    (void)!::write(device_, &message, sizeof message); // refused: it knows nothing of the inode
+}
+
 void Session::unmount() {
     fuse_session_unmount(se_);
     // libfuse takes a connection that was aborted for one that was unmounted, and leaves a dead mount.

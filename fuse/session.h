@@ -24,6 +24,10 @@
 
 namespace skua::fuse {
 
+// Of each queue, beside those for `depth` requests: a program that waits for a lock keeps its place all the time, and the one
+// that has the lock must still get through.
+inline constexpr unsigned kPlacesForLocks = 256;
+
 struct SessionOptions {
     bool io_uring = true; // false: /dev/fuse even where the kernel offers more
     unsigned depth = 64;  // requests in flight per queue; memory is used as it is touched
@@ -54,6 +58,9 @@ public:
     std::string asked() const;
     const Metrics& metrics() const { return metrics_; }
 
+    // The kernel forgets size, times and pages of an inode. On a thread that does not serve: it waits for pages that are being
+    // read.
+    void dropPages(u64 ino) const;
     // Takes the mount point away at once; `ended` comes when its last user has gone. On a thread that does
     // not serve: the kernel may send requests (dirty pages) and wait for them.
     void unmount();

@@ -7,6 +7,7 @@
 #include "shard/expiry.h"
 #include "shard/holds.h"
 #include "shard/reservations.h"
+#include "shard/small_contents.h"
 #include "shard/span_rows.h"
 #include "shard/totals.h"
 
@@ -77,7 +78,9 @@ bool dieALittle(Context& ctx, ContentId content) {
     return false;
 }
 
-void die(Context& ctx, ContentId content) {
+// `apart`: its bytes are in a SmallRow.
+void die(Context& ctx, ContentId content, bool apart) {
+    if (apart) SmallContents::erase(ctx.rows, {content});
     if (dieALittle(ctx, content)) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingContent, content.value);
 }
 
@@ -98,7 +101,7 @@ void pastsDie(Context& ctx, InodeId inode) {
     });
     for (const auto& [until, row] : pasts) {
         erasePast(ctx, inode, until, row, true);
-        die(ctx, row.content);
+        die(ctx, row.content, row.apart);
     }
     if (pasts.size() == kPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingInode, inode.value);
 }
@@ -224,7 +227,8 @@ Result<> make(Context& ctx, ReservationId id, const NewContent& c, Inode& inode)
     inode.generation = kFirstGeneration;
     inode.size = c.size;
     inode.stored = stored;
-    inode.inline_bytes = c.inline_bytes;
+    inode.apart = false; // that was the content before
+    small::set(ctx, inode, c.inline_bytes);
     return Ok{};
 }
 
@@ -232,12 +236,12 @@ Result<> make(Context& ctx, ReservationId id, const NewContent& c, Inode& inode)
 
 void toPast(Context& ctx, InodeId id, const Inode& inode) {
     if (inode.content.none()) return;
-    if (inode.size == 0) return die(ctx, inode.content);
+    if (inode.size == 0) return die(ctx, inode.content, inode.apart);
     // The inode does not know its directory (it may have several), so the shard's own policy decides.
     const expiry::Fate fate = expiry::fateOf(ctx, ctx.config.policy);
     const Wall until = ctx.now.wall;
-    PastContentRow row{inode.content, inode.generation, inode.size, inode.stored, inode.mtime, inode.inline_bytes,
-                       fate.purge,    fate.not_before,  {}};
+    PastContentRow row{inode.content,      inode.generation, inode.size,      inode.stored, inode.mtime,
+                       inode.inline_bytes, fate.purge,       fate.not_before, {},           inode.apart};
     row.filed = expiry::file(ctx, Due::at(fate.purge), ExpiryKind::kPastContent, id.value, until.value);
     PastContentRows::put(ctx.rows, {id, wire::Newest::of(until)}, row);
     totals::add(ctx, {.past_bytes = static_cast<i64>(row.stored)});
@@ -253,11 +257,12 @@ Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode) {
     inode.stored = row.stored;
     inode.mtime = row.mtime;
     inode.inline_bytes = std::move(row.inline_bytes);
+    inode.apart = row.apart;
     return Ok{};
 }
 
 void inodeDied(Context& ctx, InodeId id, const Inode& inode) {
-    if (!inode.content.none()) die(ctx, inode.content);
+    if (!inode.content.none()) die(ctx, inode.content, inode.apart);
     pastsDie(ctx, id);
 }
 
@@ -291,7 +296,7 @@ void expire<ExpiryKind::kPastContent>(Context& ctx, const ExpiryKey& key, const 
         return;
     }
     contents::erasePast(ctx, inode, {key.extra}, *row, false);
-    contents::die(ctx, row->content);
+    contents::die(ctx, row->content, row->apart);
 }
 
 template <>
@@ -311,12 +316,12 @@ void expire<ExpiryKind::kStaged>(Context& ctx, const ExpiryKey& key, const Expir
     }
     PROBE("a staged content was given up");
     Staged::erase(ctx.rows, {content});
-    contents::die(ctx, content);
+    contents::die(ctx, content, false);
 }
 
 template <>
 void expire<ExpiryKind::kDyingContent>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    contents::die(ctx, {key.id});
+    contents::die(ctx, {key.id}, false);
 }
 
 template <>

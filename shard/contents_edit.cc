@@ -11,6 +11,7 @@
 #include "shard/contents.h"
 #include "shard/expiry.h"
 #include "shard/reservations.h"
+#include "shard/small_contents.h"
 #include "shard/span_rows.h"
 
 namespace skua::shard::contents {
@@ -166,7 +167,8 @@ Result<> edit(Context& ctx, const EditContent& op, Inode& inode) {
     }
     TRY_OK(checkPuts(op));
     // Old spans cover 0..covered; of the new ones, what is beyond must be put.
-    const u64 covered = inode.inline_bytes ? 0 : inode.size;
+    const bool was_small = small::is(inode);
+    const u64 covered = was_small ? 0 : inode.size;
     if (!op.inline_bytes && op.size > covered && !without({covered, op.size}, op.spans).empty())
         return Error(Code::Invalid, "bytes between the old end and the new size are in no span: put a hole");
 
@@ -197,12 +199,12 @@ Result<> edit(Context& ctx, const EditContent& op, Inode& inode) {
     rows.finish();
     letWait(ctx, op.content, replaced);
 
-    inode.stored = op.inline_bytes ? op.size : (inode.inline_bytes ? 0 : inode.stored) + rows.stored();
+    inode.stored = op.inline_bytes ? op.size : (was_small ? 0 : inode.stored) + rows.stored();
     inode.generation = std::max(Generation{inode.generation.value + 1}, Raised::get(ctx.rows, {}).value_or(RaisedRow{}).least);
     inode.size = op.size;
     // Who asks for spans names the generation; of bytes that are inline nobody does.
-    if (!op.inline_bytes || !inode.inline_bytes) Edited::put(ctx.rows, {op.content}, {inode.generation});
-    inode.inline_bytes = op.inline_bytes;
+    if (!op.inline_bytes || !was_small) Edited::put(ctx.rows, {op.content}, {inode.generation});
+    small::set(ctx, inode, op.inline_bytes);
     return Ok{};
 }
 

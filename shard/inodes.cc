@@ -6,6 +6,7 @@
 #include "shard/entries.h"
 #include "shard/expiry.h"
 #include "shard/holds.h"
+#include "shard/locks.h"
 #include "shard/outbox.h"
 #include "shard/totals.h"
 
@@ -149,6 +150,7 @@ void reconsider(Context& ctx, InodeId id) {
     if (!row || keptAlive(ctx, id, *row)) return;
     // The inode first; what it held follows in bounded steps.
     remove(ctx, id);
+    if (id.isFile()) locks::forget(ctx, id);
     if (id.isFile()) contents::inodeDied(ctx, id, *row);
 }
 

@@ -33,6 +33,10 @@ void checkNames(const store::Reader& rows, Problems& out) {
     Staged::scan(rows, OnlyKey{}, [&](const ContentKey& key, const StagedRow&) { return name(key.content); });
     Expiries::scan(rows, OnlyKey{},
                    [&](const ExpiryKey& key, const Expiry&) { return key.kind != ExpiryKind::kDyingContent || name({key.id}); });
+    SmallContents::scan(rows, OnlyKey{}, [&](const ContentKey& key, const SmallRow&) {
+        if (!named.contains(key.content)) out.push_back(show(key.content) + " has bytes, and nothing names it");
+        return true;
+    });
     ContentId last;
     SpanRows::scan(rows, OnlyKey{}, [&](const SpanKey& key, const SpanRecord&) {
         if (key.content != last && !named.contains(key.content))

@@ -7,6 +7,7 @@
 #include "core/data/geometry.h"
 #include "shard/contents.h"
 #include "shard/invariants.h"
+#include "shard/small_contents.h"
 #include "shard/span_rows.h"
 
 namespace skua::shard::invariants {
@@ -133,9 +134,12 @@ bool checkNamed(const store::Reader& rows, const std::string& who, const Row& ro
     if (!step.same(row.content.value, row.generation.value)) return true;
     if (!checkContent(rows, row.content, step, out)) return false;
     const Unfinished& c = step.unfinished;
-    if (row.inline_bytes) {
+    if (small::is(row)) {
         if (c.spans != 0) out.push_back(who + " has inline bytes and spans");
-        if (row.inline_bytes->value.size() != row.size || row.stored != row.size)
+        if (row.apart) step.budget -= std::min(step.budget, static_cast<u32>(row.size / kBytesOfARow));
+        const auto bytes = small::bytesOf(rows, row);
+        if (!bytes) out.push_back(who + ": " + bytes.error().message());
+        else if ((*bytes)->value.size() != row.size || row.stored != row.size)
             out.push_back(who + " has another size than its inline bytes");
         return true;
     }

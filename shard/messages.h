@@ -12,6 +12,7 @@
 #include "core/base/result.h"
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
+#include "shard/lock_messages.h"
 #include "shard/repair_messages.h"
 #include "shard/steps.h"
 
@@ -400,7 +401,9 @@ struct SetContent {
     Generation base_generation;
     std::optional<u32> mode{}, uid{}, gid{}; // set with it: what fchmod and fchown said while it was written
     std::optional<Wall> atime{};
-    FIELDS(inode, reservation, content, mtime, base, base_generation, mode, uid, gid, atime)
+    Age locks{}; // the session under whose locks it was written (SetLock). LockLost: that has ended. 0: under none
+    FIELDS(inode, reservation, content, mtime, base, base_generation, mode, uid, gid, atime, locks)
+    GROWN(4, 10)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -419,7 +422,9 @@ struct EditContent {
     std::optional<Wall> mtime;
     std::optional<u32> mode{}, uid{}, gid{}; // as in SetContent
     std::optional<Wall> atime{};
-    FIELDS(inode, reservation, content, base, size, inline_bytes, spans, mtime, mode, uid, gid, atime)
+    Age locks{}; // as in SetContent
+    FIELDS(inode, reservation, content, base, size, inline_bytes, spans, mtime, mode, uid, gid, atime, locks)
+    GROWN(4, 12)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -705,10 +710,10 @@ struct Delivered {
 using Request =
     std::variant<Lookup, GetAttr, ReadDir, Open, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions, PastContents,
                  ListPast, Fate, ServiceContents, TakeGarbage, Usage, Check, GetPolicy, CheckTotals, OpenNamed, Endangered,
-                 TakeRepairs, GetRepairs, TakeMoves, GetMoves, ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent,
-                 EditContent, SetAttr, SetXattr, RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere,
-                 RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock, ReportBad, DoneGarbage,
-                 RetireService, AbandonBlocks, Deliver, Step, Purge, Delivered>;
+                 TakeRepairs, GetRepairs, TakeMoves, GetMoves, GetLock, ReserveIds, KeepReservation, StageSpans, CommitFile,
+                 SetContent, EditContent, SetAttr, SetXattr, RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere,
+                 MakeDirHere, RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock, ReportBad,
+                 DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, Deliver, Step, Purge, Delivered>;
 
 // Format's config.
 struct ShardConfig {

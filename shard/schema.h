@@ -6,6 +6,7 @@
 //   p  dir hash name ~until             PastEntryRow            entries.cc
 //   v  inode ~until                     PastContentRow          contents.cc
 //   s  content offset                   SpanRecord              contents.cc
+//   B  content                          SmallRow                small_contents.cc
 //   o  service content                  OnService               contents.cc
 //   t  content                          StagedRow               contents.cc
 //   f  content                          EditedRow               contents.cc
@@ -14,6 +15,9 @@
 //   z  reservation word                 UsedIdsRow              reservations.cc
 //   b  reservation content word         UsedRow                 reservations.cc
 //   h  inode-or-content client          HoldRow                 holds.cc
+//   l  inode                            LocksRow                locks.cc
+//   L  client                           LockSessionRow          locks.cc
+//   M  client session inode             Nothing                 locks.cc
 //   x  scale time kind id extra name    Expiry                  expiry.cc
 //   g  service block                    Nothing                 contents.cc
 //   q  shard number                     OutboxRow               outbox.cc
@@ -27,7 +31,7 @@
 //   y                                   Purged                  expiry.cc
 //   a                                   RaisedRow               state.cc, by recoveries
 //
-// `l` is kept for locks. Remembered answers of clients and the applied index are the host's.
+// Remembered answers of clients and the applied index are the host's.
 #pragma once
 
 #include "core/store/table.h"
@@ -63,8 +67,10 @@ struct Inode {
     std::string target; // symlinks
     u64 device = 0;
     std::vector<Xattr> xattrs; // by name
+    bool apart = false;        // the current content's bytes are in a SmallRow
     FIELDS(mode, uid, gid, nlink, pins, atime, mtime, ctime, birth, size, stored, content, generation, inline_bytes, directory,
-           target, device, xattrs)
+           target, device, xattrs, apart)
+    GROWN(4, 18)
 };
 struct InodeKey {
     InodeId inode;
@@ -116,6 +122,7 @@ enum class ExpiryKind : u8 {
     kLateAnswer = 9,      // id shard, extra number           an answer that waits for an outbox row
     kRetiredService = 10, // id service                       its garbage rows are removed in bounded steps
     kUsedIds = 11,        // id reservation                   what an ended one had used, likewise
+    kLockSession = 12,    // id client, extra begun           its locks are removed in bounded steps
 };
 // Keys must be unique: whoever files under a time that may come twice puts what differs into id, extra, name.
 struct ExpiryKey {
@@ -165,7 +172,9 @@ struct PastContentRow {
     Wall purge;
     Age not_before;
     Due filed;
-    FIELDS(content, generation, size, stored, mtime, inline_bytes, purge, not_before, filed)
+    bool apart = false; // as in Inode
+    FIELDS(content, generation, size, stored, mtime, inline_bytes, purge, not_before, filed, apart)
+    GROWN(4, 9)
 };
 struct PastContentKey {
     InodeId inode;
@@ -215,6 +224,13 @@ struct ContentKey {
     FIELDS(content)
 };
 using Staged = store::Table<'t', ContentKey, StagedRow>;
+
+// The bytes of a small content that are too many for the inode's own row, which is written anew with every chmod.
+struct SmallRow {
+    Bytes bytes;
+    FIELDS(bytes)
+};
+using SmallContents = store::Table<'B', ContentKey, SmallRow>;
 
 struct GarbageKey {
     BlockServiceId service;
@@ -304,6 +320,39 @@ struct HoldRow {
     FIELDS(until)
 };
 using Holds = store::Table<'h', HoldKey, HoldRow>;
+
+// --- locks of files --------------------------------------------------------------------------------------------------
+
+struct LocksRow {
+    std::vector<FileLock> locks;
+    FIELDS(locks)
+};
+using Locks = store::Table<'l', InodeKey, LocksRow>;
+
+// One per client that has locks here. Those of an ended session count for nothing, wherever they still stand.
+struct LockSessionKey {
+    ClientId client;
+    FIELDS(client)
+};
+struct LockSessionRow {
+    Age begun, until;
+    FIELDS(begun, until)
+};
+using LockSessions = store::Table<'L', LockSessionKey, LockSessionRow>;
+
+// Files on which a session has locks.
+struct LockedFileKey {
+    ClientId client;
+    Age session;
+    InodeId inode;
+    FIELDS(client, session, inode)
+};
+struct LockedFilePrefix {
+    ClientId client;
+    Age session;
+    FIELDS(client, session)
+};
+using LockedFiles = store::Table<'M', LockedFileKey, Nothing>;
 
 // --- between shards ------------------------------------------------------------------------------------------------
 

@@ -65,7 +65,7 @@ raft::StateMachine::Class Shard::classify(std::string_view body) const {
 bool Shard::frees(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
     return is(Unlink::kTag, RemoveDirHere::kTag, PurgeNow::kTag, RemoveXattr::kTag, SetPolicy::kTag, KeepReservation::kTag,
-              Hold::kTag);
+              Hold::kTag, SetLock::kTag, KeepLocks::kTag);
 }
 
 bool Shard::background(std::string_view body) const {
@@ -82,10 +82,11 @@ bool Shard::clientsMayAsk(std::string_view body) const {
         return !wire::decode(body, request) || std::get<SetPolicy>(request).dir != kRoot;
     }
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
-                        PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves>(body) ||
+                        PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock>(
+               body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
-                        RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks>(body);
+                        RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks>(body);
 }
 
 Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Command& command) {
@@ -212,6 +213,13 @@ void Shard::recovered(store::Transaction& rows) {
 }
 
 void Shard::raiseNumbers(store::Transaction& rows) {
+    // Lost entries may have had locks of sessions that are there yet: those clients must ask again.
+    std::vector<LockSessionKey> sessions;
+    LockSessions::scan(rows, OnlyKey{}, [&](const LockSessionKey& key, const LockSessionRow&) {
+        sessions.push_back(key);
+        return true;
+    });
+    for (const LockSessionKey& key : sessions) LockSessions::erase(rows, key);
     Raised::put(rows, {}, {Generation{Raised::get(rows, {}).value_or(RaisedRow{}).least.value + kRaisedGenerations}});
 }
 

@@ -39,7 +39,8 @@ namespace skua {
     X(24, NotLeader, EAGAIN, "this server is not the leader")                            \
     X(25, Unavailable, EAGAIN, "not available")                                          \
     X(26, Corrupt, EIO, "the data is damaged")                                           \
-    X(27, Io, EIO, "input/output error")
+    X(27, Io, EIO, "input/output error")                                                 \
+    X(28, LockLost, EIO, "the locks on this file have ended")
 
 enum class Code : u16 {
     Ok = 0,

@@ -116,7 +116,7 @@ Policy defaultPolicy(u32 domains) {
     p.scheme.push_back(large);
     p.cell = kDefaultCell;
     p.span = large.data * kBlockAim;
-    p.inline_most = kPage + 1;
+    p.inline_most = kMaxInline + 1;
     p.retention = 7 * kDay + 1;
     return p;
 }

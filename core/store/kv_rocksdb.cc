@@ -38,7 +38,15 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     o.max_log_file_size = 4u << 20;
     o.compression = rocksdb::kLZ4Compression;
     o.level_compaction_dynamic_level_bytes = true;
-    o.avoid_flush_during_shutdown = true; // the log has it; stopping is quick
+    // The bytes of small files: beside the tree, which compactions write anew again and again.
+    o.enable_blob_files = true;
+    o.min_blob_size = 8u << 10;
+    o.blob_file_size = 64u << 20;
+    o.blob_compression_type = rocksdb::kLZ4Compression;
+    o.enable_blob_garbage_collection = true;
+    o.blob_garbage_collection_age_cutoff = 0.5;
+    o.blob_garbage_collection_force_threshold = 0.5; // what was removed gives its room back, though nothing else is written
+    o.avoid_flush_during_shutdown = true;            // the log has it; stopping is quick
     rocksdb::BlockBasedTableOptions table;
     // Index and filters are cut into pieces of 4 KiB: a whole one (megabytes) is larger than a shard of the cache, and
     // would be read and decompressed anew by every lookup (measured: creates fell from 10,000 to 1,600 a second).

@@ -13,8 +13,11 @@ namespace {
 
 bool ours(const Node& node) { return node.pending || node.dropped; }
 
-Task<> getattr(Mount& mount, Request request, NodePtr node) {
-    auto heard = co_await mount.refresh(node);
+Task<> getattr(Mount& mount, Request request, NodePtr node, u64 handle) {
+    Result<> heard = Ok{};
+    const LockUser user{handle, request.pid()};
+    if (handle != 0) heard = co_await checkLocks(mount, node, user); // the kernel may be about to read its pages
+    if (heard) heard = co_await mount.refresh(node);
     if (!heard) request.fail(heard.error());
     else request.attr(mount.statOf(*node), node->attributes.birth, ours(*node) ? mount.options.attr_timeout : mount.fresh(*node));
     co_return Ok{};
@@ -23,7 +26,7 @@ Task<> getattr(Mount& mount, Request request, NodePtr node) {
 struct Change {
     int which = 0;
     struct stat to{};
-    bool of_handle = false;
+    u64 handle = 0; // FileHandle::number; 0: by path
     Caller caller;
     // Without CAP_FSETID, who cuts a file takes its setuid and setgid bits away.
     bool takes_privileges = false;
@@ -82,8 +85,10 @@ Task<Result<>> apply(Mount& mount, NodePtr node, Change change, uid_t uid) {
     if (change.takes_privileges && !chown) { CO_TRY_OK(co_await dropPrivileges(mount, node, change.caller)); }
     const shard::SetAttr set = requestOf(change, *node);
     if ((change.which & FUSE_SET_ATTR_SIZE) && !node->directory()) {
+        if (change.handle != 0 && hasLostLock(mount, *node, {change.handle, change.caller.pid}))
+            co_return Error(Code::LockLost, "this program's lock was lost");
         node->handles++; // so that its content stays
-        auto done = co_await resize(mount, node, static_cast<u64>(change.to.st_size), !change.of_handle);
+        auto done = co_await resize(mount, node, static_cast<u64>(change.to.st_size), change.handle == 0);
         if (--node->handles == 0 && node->content && !node->pending) {
             mount.forgetContent(node);
             node->failed = Error();
@@ -104,7 +109,9 @@ Task<Result<>> apply(Mount& mount, NodePtr node, Change change, uid_t uid) {
 Task<> setattr(Mount& mount, Request request, NodePtr node, Change change) {
     Result<> done = Ok{};
     if (change.which & FUSE_SET_ATTR_SIZE) {
-        if (!change.of_handle) done = co_await checkNames(mount, node, request.pid());
+        const LockUser user{change.handle, request.pid()};
+        if (change.handle == 0) done = co_await checkNames(mount, node, request.pid());
+        else done = co_await checkLocks(mount, node, user);
     } else {
         done = co_await checkNamesUnlessOpen(mount, node, request.pid());
     }
@@ -116,9 +123,11 @@ Task<> setattr(Mount& mount, Request request, NodePtr node, Change change) {
 }
 } // namespace
 
-void onGetattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info*) {
+void onGetattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
-    mount.start(getattr(mount, Request(mount, req), mount.nodes.of(ino)));
+    const NodePtr node = mount.nodes.of(ino);
+    const u64 handle = fi && !node->directory() ? reinterpret_cast<const FileHandle*>(fi->fh)->number : 0;
+    mount.start(getattr(mount, Request(mount, req), node, handle));
 }
 
 void onSetattr(fuse_req_t req, fuse_ino_t ino, struct stat* to, int which, fuse_file_info* fi) {
@@ -126,7 +135,7 @@ void onSetattr(fuse_req_t req, fuse_ino_t ino, struct stat* to, int which, fuse_
     Change change;
     change.which = which;
     change.to = *to;
-    change.of_handle = fi != nullptr;
+    if (fi) change.handle = reinterpret_cast<const FileHandle*>(fi->fh)->number;
     Request request(mount, req);
     change.caller = request.caller();
     change.takes_privileges = request.takesPrivileges();

@@ -52,9 +52,16 @@ Task<> flushOfKilled(Mount& mount, Request request, NodePtr node) {
     co_return Ok{};
 }
 
-Task<> flush(Mount& mount, Request request, NodePtr node, bool commit) {
+// What was given up meanwhile is told by each of them.
+void answer(Request& request, const NodePtr& node, const Result<>& done) {
+    if (done && node->lostBytes.code == Code::Ok) request.ok();
+    else node->told = request.fail(done ? node->lostBytes : done.error());
+}
+
+Task<> flush(Mount& mount, Request request, NodePtr node, bool commit, bool writes) {
     if (!commit) {
-        request.ok();
+        if (writes) answer(request, node, Ok{});
+        else request.ok();
         co_return Ok{};
     }
     if (mount.options.async_close) {
@@ -65,26 +72,49 @@ Task<> flush(Mount& mount, Request request, NodePtr node, bool commit) {
         co_return Ok{};
     }
     auto done = co_await mount.publish(node);
-    if (!done) {
-        node->told = request.fail(done.error());
-        co_return Ok{};
+    answer(request, node, done);
+    co_return Ok{};
+}
+
+Task<> publishAndUnlock(Mount& mount, NodePtr node, u64 owner, std::shared_ptr<Event> done) {
+    (void)co_await mount.publish(node);
+    (void)co_await releaseLocks(mount, node, LockKind::kRange, owner);
+    done->set();
+    co_return Ok{};
+}
+
+// The first close() of a process ends its fcntl() locks on the file. What was written under them is there by then.
+Task<> flushLocked(Mount& mount, Request request, NodePtr node, u64 owner, bool writes) {
+    auto done = std::make_shared<Event>();
+    mount.start(publishAndUnlock(mount, node, owner, done));
+    if (callers::killed(request.pid())) {
+        auto waiting = done->wait(mount.clock, kKilledWaits);
+        (void)co_await waiting;
+    } else {
+        auto waiting = done->wait();
+        (void)co_await waiting;
     }
-    request.ok();
+    Result<> written = Ok{};
+    if (node->failed.code != Code::Ok && !node->told) written = node->failed;
+    if (writes) answer(request, node, written);
+    else request.ok();
     co_return Ok{};
 }
 
 Task<> fsync(Mount& mount, Request request, NodePtr node) {
     auto done = co_await mount.publish(node);
-    if (!done) {
-        node->told = request.fail(done.error());
-        co_return Ok{};
-    }
-    request.ok();
+    answer(request, node, done);
     co_return Ok{};
 }
 
-Task<> release(Mount& mount, Request request, NodePtr node, bool writes, bool drop) {
+struct Owner {
+    LockKind kind{};
+    u64 owner = 0;
+};
+
+Task<> release(Mount& mount, Request request, NodePtr node, bool writes, bool drop, std::vector<Owner> locks) {
     request.ok(); // nobody waits for it
+    for (const Owner& lock : locks) (void)co_await releaseLocks(mount, node, lock.kind, lock.owner);
     if (drop) {
         auto turn = node->lock.acquire();
         co_await turn;
@@ -106,8 +136,13 @@ void onFlush(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     const NodePtr node = handle.node;
     const bool anything = handle.writes() && (node->pending || node->content->dirty() || node->anyDeferred());
     const bool commit = anything && commitsNow(mount, handle, request.pid());
+    handle.lockOwners.erase(fi->lock_owner);
+    if (mayHaveLocks(mount, *node, LockKind::kRange, fi->lock_owner)) {
+        mount.start(flushLocked(mount, std::move(request), node, fi->lock_owner, handle.writes()));
+        return;
+    }
     if (commit && callers::killed(request.pid())) mount.start(flushOfKilled(mount, std::move(request), node));
-    else mount.start(flush(mount, std::move(request), node, commit));
+    else mount.start(flush(mount, std::move(request), node, commit, handle.writes()));
 }
 
 void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
@@ -116,9 +151,13 @@ void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     const NodePtr node = handle->node;
     const bool writes = handle->writes();
     const bool drop = mount.options.drop_on_kill && node->pending && node->handles == 1 && callers::killed(handle->opener);
+    // Of flock(), and of F_OFD_SETLK: those of processes have ended with FLUSH.
+    std::vector<Owner> locks;
+    if (handle->flocked) locks.push_back({LockKind::kWhole, handle->number});
+    for (const u64 owner : handle->lockOwners) locks.push_back({LockKind::kRange, owner});
     node->direct -= handle->direct;
     delete handle;
-    mount.start(release(mount, Request(mount, req), node, writes, drop));
+    mount.start(release(mount, Request(mount, req), node, writes, drop, std::move(locks)));
 }
 
 void onFsync(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) {

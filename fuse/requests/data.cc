@@ -11,8 +11,14 @@ namespace {
 
 FileHandle& handleOf(const fuse_file_info* fi) { return *reinterpret_cast<FileHandle*>(fi->fh); }
 
-Task<> read(Mount& mount, Request request, NodePtr node, u64 offset, u64 size, int flags) {
+Task<> read(Mount& mount, Request request, NodePtr node, u64 offset, u64 size, int flags, LockUser user) {
     const std::shared_ptr<Content> content = node->content;
+    Result<> sure = Ok{};
+    if (node->locks) sure = co_await checkLocks(mount, node, user);
+    if (!sure) {
+        request.fail(sure.error());
+        co_return Ok{};
+    }
     const client::FileReader::Gone gone = [&request] { return request.answered(); };
     auto got = co_await content->read(offset, size, &gone);
     if (got) mount.accessTimes.read(node, flags);
@@ -25,9 +31,16 @@ struct Bytes {
     u64 offset = 0;
     std::span<const u8> bytes; // the request's, until it is answered
     bool append = false, from_cache = false;
+    LockUser user;
 };
 
 Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
+    Result<> sure = Ok{};
+    if (node->locks) sure = co_await checkLocks(mount, node, what.user);
+    if (!sure) {
+        request.fail(sure.error());
+        co_return Ok{};
+    }
     {
         auto turn = node->lock.acquire();
         co_await turn;
@@ -46,6 +59,7 @@ Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
         if (done && request.takesPrivileges()) done = co_await dropPrivileges(mount, node, request.caller());
         if (request.answered()) co_return Ok{};
         toTheEnd(); // somebody has opened the file meanwhile, and heard that it is longer now
+        if (node->locks && hasLostLock(mount, *node, what.user)) done = Error(Code::LockLost, "this program's lock was lost");
         if (done) done = node->content->write(what.offset, what.bytes, what.append, mount.now());
         if (!was_dirty) mount.changedHere(node);
         if (!done) {
@@ -58,7 +72,7 @@ Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
     co_return Ok{};
 }
 
-Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offset, u64 length) {
+Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offset, u64 length, u64 handle) {
     constexpr int kKnown = FALLOC_FL_KEEP_SIZE | FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE;
     if (mode & ~kKnown) {
         request.fail(EOPNOTSUPP);
@@ -71,9 +85,12 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
         request.fail(EFBIG);
         co_return Ok{};
     }
-    auto ready = co_await node->content->ensureBase();
+    const LockUser user{handle, request.pid()};
+    auto ready = co_await checkLocks(mount, node, user);
+    if (ready) ready = co_await node->content->ensureBase();
     // The kernel does not mark these requests.
     if (ready && request.uid() != 0) ready = co_await dropPrivileges(mount, node, request.caller());
+    if (ready && hasLostLock(mount, *node, user)) ready = Error(Code::LockLost, "this program's lock was lost");
     if (!ready) {
         request.fail(ready.error());
         co_return Ok{};
@@ -99,7 +116,10 @@ Task<> lseek(Mount& mount, Request request, NodePtr node, u64 offset, int whence
 
 void onRead(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
-    mount.start(read(mount, Request(mount, req), handleOf(fi).node, static_cast<u64>(offset), size, handleOf(fi).flags));
+    const FileHandle& handle = handleOf(fi);
+    Request request(mount, req);
+    const LockUser user{handle.number, request.pid()};
+    mount.start(read(mount, std::move(request), handle.node, static_cast<u64>(offset), size, handle.flags, user));
 }
 
 void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t offset, fuse_file_info* fi) {
@@ -109,13 +129,15 @@ void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t o
     what.bytes = std::span<const u8>(reinterpret_cast<const u8*>(bytes), size);
     what.from_cache = fi->writepage;
     what.append = handleOf(fi).appends() && !fi->writepage;
-    mount.start(write(mount, Request(mount, req), handleOf(fi).node, what));
+    Request request(mount, req);
+    what.user = {handleOf(fi).number, request.pid()};
+    mount.start(write(mount, std::move(request), handleOf(fi).node, what));
 }
 
 void onFallocate(fuse_req_t req, fuse_ino_t, int mode, off_t offset, off_t length, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
-    mount.start(
-        fallocate(mount, Request(mount, req), handleOf(fi).node, mode, static_cast<u64>(offset), static_cast<u64>(length)));
+    mount.start(fallocate(mount, Request(mount, req), handleOf(fi).node, mode, static_cast<u64>(offset), static_cast<u64>(length),
+                          handleOf(fi).number));
 }
 
 void onLseek(fuse_req_t req, fuse_ino_t, off_t offset, int whence, fuse_file_info* fi) {

@@ -60,7 +60,7 @@ bool add(Mount& mount, Request& request, const DirHandle& handle, std::size_t in
     const std::size_t room = size - to.size();
     NodePtr node = mount.nodes.find(item.inode);
     struct stat st{};
-    st.st_ino = Nodes::inoOf(item.inode);
+    st.st_ino = node ? node->ino : Nodes::inoOf(item.inode);
     st.st_mode = typeOf(item.inode, item.attributes);
     if (!plus) {
         const std::size_t n = fuse_add_direntry(request.raw(), nullptr, 0, item.name.c_str(), &st, offset);

@@ -71,6 +71,17 @@ Task<> link(Mount& mount, Request request, NodePtr node, u64 parent, std::string
         request.fail(EEXIST);
         co_return Ok{};
     }
+    if (node->nameless) {
+        auto named = co_await mount.giveName(node, dir->id, name);
+        if (!named) {
+            request.fail(named.error());
+            co_return Ok{};
+        }
+        node->lookups++;
+        mount.nodes.hint(node, dir->id, name);
+        if (!request.entry(mount.entryOf(*node))) mount.untake(node);
+        co_return Ok{};
+    }
     if (node->pending) { // a name of ours becomes everybody's first
         auto done = co_await mount.publish(node);
         if (!done) {

@@ -28,6 +28,7 @@ FileHandle* newHandle(Mount& mount, const NodePtr& node, const Request& request,
     handle->node = node;
     handle->flags = fi.flags;
     handle->opener = request.pid();
+    handle->number = ++mount.handles;
     const bool alone = node->handles == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
     handle->direct = mount.directIo && (node->direct > 0 || alone);
     node->direct += handle->direct;
@@ -51,6 +52,9 @@ Task<> create(Mount& mount, Request request, u64 parent, std::string name, u32 m
     Result<NodePtr> made = Error(Code::NameTooLong, name);
     bool ours_alone = false;
     if (name.size() > kMaxName) {
+    } else if (name == "/") { // O_TMPFILE
+        made = co_await mount.makeNameless(dir, mode & 07777, owner);
+        ours_alone = true;
     } else if (fi.flags & O_EXCL) {
         made = co_await createExclusively(mount, dir, name, mode & 07777, owner);
     } else if (const NodePtr ours = mount.nodes.pending(dir->id, name)) { // another thread was first

@@ -34,6 +34,8 @@ Result<> admit<EditContent>(const Reading&, const EditContent&);
 template <>
 Result<> admit<ReplaceBlock>(const Reading&, const ReplaceBlock&);
 template <>
+Result<> admit<SetLock>(const Reading&, const SetLock&);
+template <>
 Result<> admit<RemoveDirHere>(const Reading&, const RemoveDirHere&);
 
 // Encoded reply of Step's action: Step::Reply is only a name for it.

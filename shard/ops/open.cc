@@ -3,6 +3,7 @@
 #include "shard/contents.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/small_contents.h"
 
 namespace skua::shard {
 
@@ -13,8 +14,8 @@ Result<Open::Reply> read(const Reading& r, const Open& op) {
     if (!op.inode.isFile()) return Error(Code::Invalid, show(op.inode) + " is no regular file");
     Open::Reply reply;
     reply.attributes = inodes::attributesOf(op.inode, inode);
-    reply.inline_bytes = inode.inline_bytes;
-    if (!inode.inline_bytes) reply.more = contents::readSpans(r.rows, inode.content, 0, contents::kSpansInOpen, reply.spans);
+    TRY(reply.inline_bytes, small::bytesOf(r.rows, inode));
+    if (!reply.inline_bytes) reply.more = contents::readSpans(r.rows, inode.content, 0, contents::kSpansInOpen, reply.spans);
     reply.read_key = readKeyOf(r.keys.readKeyKey(), inode.content);
     return reply;
 }

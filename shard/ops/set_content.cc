@@ -1,6 +1,7 @@
 // SetContent: a whole new content for a file; what it had becomes a past content.
 #include "shard/contents.h"
 #include "shard/inodes.h"
+#include "shard/locks.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {
@@ -15,6 +16,7 @@ Result<SetContent::Reply> apply(Context& ctx, const SetContent& op) {
     TRY(Inode inode, inodes::load(ctx.config, ctx.rows, op.inode));
     if (inode.directory) return Error(Code::IsDirectory, show(op.inode));
     if (!op.inode.isFile()) return Error(Code::Invalid, show(op.inode) + " is no regular file");
+    TRY_OK(locks::check(ctx, op.locks));
     if (!op.base.none() && (inode.content != op.base || inode.generation != op.base_generation))
         return Error(Code::Conflict, "the file was changed meanwhile");
     contents::toPast(ctx, op.inode, inode);

@@ -12,11 +12,11 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["cp", "mount", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "sim"]
+PARTS = ["cp", "mount", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
-import repair
+import repair, small_files
 from harness import BUILD, Cluster, ROOT, can_mount, run, wait_for
 
 ROUNDS = 1 if args.quick else 5
@@ -343,6 +343,8 @@ def main():
         bench_restart()
     if "repair" in only:
         repair.bench(record, raw_disk, args.quick)
+    if "small" in only:
+        small_files.bench(record, args.quick)
     if "sim" in only:
         bench_sim()
     all_after, stolen_after = processor_time()

@@ -46,9 +46,10 @@ MUTATIONS = [
                                           (REPAIRS, "if (disks.domain(b.service) != 0 && disks.domain(b.service) == disks.domain(op.block.service))", "if (false)")], None),
     ("a drain ignores staged spans", [("shard/ops/get_repairs.cc", "[&](const OnServiceKey&, const OnService&) {", "[&](const OnServiceKey& key, const OnService&) { if (Staged::has(r.rows, {key.content})) return true;"),
                                       (REPAIRS, "for (const ContentId content : next.contents) {", "for (const ContentId content : next.contents) { if (Staged::has(rows, {content})) continue;")], None),
+    ("trust a file lock for too long", [("client/file_locks.cc", "kTrustedFor = 20 * kSecond", "kTrustedFor = 60 * kSecond")], None),
 ]
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
-EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary"} | REPAIR
+EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long"} | REPAIR
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
 # Only what has changed is compiled for each bug.

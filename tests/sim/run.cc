@@ -3,6 +3,7 @@
 #include <time.h>
 #include "core/data/geometry.h"
 #include "tests/sim/disk_faults.h"
+#include "tests/sim/lockers.h"
 #include "tests/sim/verify.h"
 
 namespace skua::sim {
@@ -30,6 +31,7 @@ public:
         for (auto& w : workers_) w->end();
         if (admin_) admin_->die();
         if (disks_) disks_->end();
+        if (lockers_) lockers_->end();
         for (auto& m : cluster_.machines) m->crash();
         for (auto& s : cluster_.services) s->crash();
         // Their tasks end by their limits.
@@ -137,6 +139,10 @@ private:
         if (cluster_.spans) {
             disks_ = std::make_unique<DiskFaults>(cluster_);
             disks_->begin();
+        }
+        if (options_.seed % 4 == 2 && !options_.rush && !cluster_.mixed) {
+            lockers_ = std::make_unique<Lockers>(cluster_);
+            lockers_->begin();
         }
         chaosSoon();
         if (cluster_.mixed) upgradesSoon();
@@ -353,6 +359,7 @@ private:
         world_.quiet = false;
         cluster_.night(false);
         if (disks_) disks_->heal();
+        if (lockers_) lockers_->end();
         cluster_.network.heal();
         for (auto& m : cluster_.machines) m->kv.unspoil();
         cluster_.upgradeAll();
@@ -380,6 +387,7 @@ private:
     RunResult rush_;
     std::shared_ptr<ClientLife> admin_;
     std::unique_ptr<DiskFaults> disks_;
+    std::unique_ptr<Lockers> lockers_;
 };
 
 } // namespace
@@ -456,6 +464,11 @@ const std::vector<std::string>& mustHappen() {
                                               "heard Expired",
                                               "spans staged",
                                               "block left out",
+                                              "a file is locked",
+                                              "fault a client stopped while it has a lock",
+                                              "fault crash of a client that has a lock",
+                                              "a lock goes to another client after its session has ended",
+                                              "a client hears that its lock has ended",
                                               "garbage erased",
                                               "sweep: keep",
                                               "sweep: referenced",

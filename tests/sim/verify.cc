@@ -7,6 +7,7 @@
 #include "registry/state.h"
 #include "shard/contents.h"
 #include "shard/invariants.h"
+#include "shard/small_contents.h"
 
 namespace skua::sim {
 
@@ -166,8 +167,8 @@ void verifyTree(Cluster& cluster, Arena& arena) {
         if (inode.isFile()) {
             shard::Open::Reply open;
             open.attributes.size = row->size;
-            open.inline_bytes = row->inline_bytes;
-            if (!row->inline_bytes) (void)shard::contents::readSpans(rows, row->content, 0, 4096, open.spans);
+            open.inline_bytes = shard::small::bytesOf(rows, *row).value();
+            if (!open.inline_bytes) (void)shard::contents::readSpans(rows, row->content, 0, 4096, open.spans);
             heard.detail += " " + show(dataOf(open));
             op.kind = Kind::kOpen;
         }
@@ -199,6 +200,8 @@ void verifyNothingLeft(Cluster& cluster) {
         zero("reservations", countOf<shard::Reservations>(rows));
         zero("used ids", countOf<shard::Used>(rows));
         zero("replaced blocks", countOf<shard::Replaced>(rows));
+        zero("locked files", countOf<shard::Locks>(rows) + countOf<shard::LockedFiles>(rows));
+        zero("sessions with locks", countOf<shard::LockSessions>(rows));
         zero("things to expire", countOf<shard::Expiries>(rows));
         shard::Inodes::scan(rows, shard::Inodes::All{}, [&](const shard::InodeKey& key, const shard::Inode& row) {
             if (row.directory ? row.directory->closed : row.nlink <= 0)

@@ -51,7 +51,7 @@ TEST(Mend, ACommitWithAnOlderReceiptIsWrittenAnewAndSucceeds) {
 TEST(Mend, SmallSpansToo) {
     World w;
     moveBefore(w, "CommitFile");
-    const std::string data = World::bytes(10'000);
+    const std::string data = World::bytes(100'000);
     auto put = w.put("/f", data);
     ASSERT_TRUE(put) << put.error().message();
     expectWhole(w, "/f", data);

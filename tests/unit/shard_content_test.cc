@@ -37,6 +37,61 @@ TEST_F(ShardContent, InlineBytesNeedNoBlocks) {
     EXPECT_EQ(w.write(wrong_size).code(), Code::Invalid);
 }
 
+// Longer ones have a row of their own, through every change of the file and for as long as a past content may come back.
+TEST_F(ShardContent, InlineBytesAreTheSameWhereverTheirRowIs) {
+    const auto apart = [&] {
+        return std::ranges::count_if(w.kv.rows(), [](const auto& row) { return row.first[0] == SmallContents::kTable; });
+    };
+    w.now.level = kLevel;
+    const std::string lengths[] = {std::string(100, 'a'), std::string(4'096, 'b'), std::string(4'097, 'c'),
+                                   std::string(kMaxInline, 'd')};
+    int n = 0;
+    for (const std::string& first : lengths)
+        for (const std::string& second : lengths) {
+            SCOPED_TRACE(std::to_string(first.size()) + " " + std::to_string(second.size()));
+            const std::string name = "f" + std::to_string(n++);
+            const auto made = w.write(w.commit(ids, name, World::inlineOf(ids.content(), first)));
+            ASSERT_TRUE(made);
+            const InodeId inode = made->attributes.inode;
+            const auto bytes = [&] { return w.read(Open{inode})->inline_bytes->value; };
+            EXPECT_EQ(apart(), first.size() > 4'096);
+            EditContent edit = World::editOf(made->attributes, {}, second.size(), {});
+            edit.inline_bytes = Bytes{second};
+            ASSERT_TRUE(w.write(edit));
+            EXPECT_EQ(bytes(), second);
+            SetAttr chmod;
+            chmod.inode = inode;
+            chmod.mode = 0600;
+            ASSERT_TRUE(w.write(chmod));
+            EXPECT_EQ(bytes(), second);
+            const Wall before = w.now.wall;
+            ASSERT_TRUE(w.write(SetContent{inode, ids.reservation, World::inlineOf(ids.content(), first), {}, {}, {}}));
+            EXPECT_EQ(bytes(), first);
+            EXPECT_EQ(w.problems(), "");
+            const auto past = w.read(PastContents{inode});
+            ASSERT_TRUE(past && past->contents.size() == 1 && past->contents[0].until > before);
+            ASSERT_TRUE(w.write(RestoreContent{inode, past->contents[0].until}));
+            EXPECT_EQ(bytes(), second);
+            EXPECT_EQ(w.problems(), "");
+            ASSERT_TRUE(w.write(Unlink{kRoot, name, {}, false}));
+            w.pass(30 * kDay);
+            w.purge();
+            ids = w.reserve();
+            EXPECT_EQ(apart(), 0);
+        }
+    // Blocks take the place of such bytes, and the other way round.
+    const auto made = w.write(w.commit(ids, "f", World::inlineOf(ids.content(), lengths[3])));
+    const ContentId content = made->attributes.content;
+    auto edited = w.write(World::editOf(made->attributes, ids.reservation, 5'000, {w.span(ids, content, 0, 5'000)}));
+    ASSERT_TRUE(edited) << edited.error().message();
+    EXPECT_EQ(apart(), 0);
+    EditContent back = World::editOf(edited->attributes, {}, lengths[2].size(), {});
+    back.inline_bytes = Bytes{lengths[2]};
+    ASSERT_TRUE(w.write(back));
+    EXPECT_EQ(w.read(Open{made->attributes.inode})->inline_bytes->value, lengths[2]);
+    EXPECT_EQ(w.problems(), "");
+}
+
 TEST_F(ShardContent, CommitIsRefusedWithAReceiptOfADiskThatHasAppearedElsewhereSince) {
     const auto mapSays = [&](u32 incarnation) { // of disk 2; 0: it was removed
         registry::ClusterMap map;

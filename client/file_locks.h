@@ -1,0 +1,90 @@
+// FileLocks: the locks that programs of this client have on files (flock, fcntl), and its sessions with the shards that keep
+// them.
+//
+//   CO_TRY(auto now, co_await locks.set(inode, lock));     Conflict: another program has one; type kNone releases
+//   CO_TRY_OK(co_await locks.sure(inode));                 before a program uses what it has locked
+//
+// A shard frees the locks of a client that it has not heard of for 30 s (shard/locks.h). So this client renews its session every
+// 10 s. It trusts its locks for 20 s after each successful renewal, counted from when it sent the renewal; then sure() renews
+// first. If a session has ended, its locks are lost(), until their programs release them: those must not go on as if they had
+// them. Commits name the session (sessionOf()), so that the shard refuses what was written under lost locks.
+// A client without locks sends nothing.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <vector>
+#include "core/async/sync.h"
+#include "core/data/file_locks.h"
+#include "core/net/group_caller.h"
+#include "shard/messages.h"
+
+namespace skua::client {
+
+class FileLocks {
+public:
+    FileLocks(Clock& clock, net::GroupCaller& caller) : clock_(clock), caller_(caller) {}
+    void start(); // the task that renews
+    void stop();
+    Task<> stopped();
+    // Told of the files on which locks were lost.
+    void setTold(std::function<void(const std::vector<InodeId>&)> told) { told_ = std::move(told); }
+
+    // One at a time for each file. The file as it is now, so that a program which has got a lock sees what others wrote before;
+    // none: there was nothing to release. LockLost: this owner's earlier lock was lost, and it has not released that.
+    // NotSupported: the cluster's level is too low. A release that gets no answer is repeated: in the background, and before the
+    // next lock on that file.
+    Task<Result<std::optional<Attributes>>> set(InodeId inode, FileLock lock);
+    // Who forbids it; none: nobody.
+    Task<Result<std::optional<FileLock>>> holder(InodeId inode, FileLock wanted);
+
+    const std::vector<FileLock>& of(InodeId inode) const;   // that programs here have
+    const std::vector<FileLock>& lost(InodeId inode) const; // that programs here may believe to have
+    bool hold(InodeId inode) const;                         // nobody else can have got them
+    // Renews if need be; afterwards lost() is right. An error: the shard does not answer.
+    Task<Result<>> sure(InodeId inode);
+
+    // For commits: the session under whose locks the bytes were written, perhaps one that has ended. 0: none.
+    Age sessionOf(InodeId inode) const;
+    void gaveUp(InodeId inode); // nothing is left that was written under lost locks
+    void forget(InodeId inode); // nobody here has the file open any more: what is left is released
+
+private:
+    struct File {
+        std::vector<FileLock> locks, lost;
+        Age session, lost_session;
+        bool empty() const { return locks.empty() && lost.empty() && lost_session == Age{}; }
+    };
+    struct OfShard {
+        Age session;
+        Monotonic heard; // when the renewal was sent that was answered last
+        u64 files = 0;   // that are locked
+        bool renewing = false;
+    };
+    Task<> keep();
+    Task<> keepOne(ShardId shard);
+    struct Release {
+        u64 number = 0;
+        shard::SetLock request;
+    };
+    void releaseLater(const shard::SetLock& request) { unanswered_.push_back({++releases_, request}); }
+    Task<Result<>> releaseAgain(InodeId inode); // none: of all files
+    Task<> releaseAll();
+    Task<Result<>> renew(ShardId shard);
+    void lose(ShardId shard, Age session);
+    void learn(InodeId inode, const FileLock& lock);
+
+    Clock& clock_;
+    net::GroupCaller& caller_;
+    std::function<void(const std::vector<InodeId>&)> told_;
+    std::map<InodeId, File> files_;
+    std::map<ShardId, OfShard> shards_;
+    std::vector<Release> unanswered_;
+    Semaphore releasing_{1};
+    u64 releases_ = 0;
+    Event stop_;
+    TaskGroup tasks_;
+};
+
+} // namespace skua::client

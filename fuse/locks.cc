@@ -1,0 +1,200 @@
+#include "fuse/locks.h"
+
+#include <algorithm>
+#include "core/base/log.h"
+#include "fuse/callers.h"
+#include "fuse/mount.h"
+
+namespace skua::fuse {
+
+namespace {
+
+// As long as one of them uses it.
+std::shared_ptr<LocksOfFile> locksOf(Mount& mount, Node& node) {
+    if (node.locks && node.locks->inode == node.id) return node.locks;
+    std::weak_ptr<LocksOfFile>& known = mount.locksOfFiles[node.id];
+    node.locks = known.lock();
+    if (!node.locks) known = node.locks = std::make_shared<LocksOfFile>(mount, node.id);
+    return node.locks;
+}
+
+std::vector<FileLock> ownedBy(const std::vector<FileLock>& locks, const FileLock& owner) {
+    std::vector<FileLock> own;
+    std::ranges::copy_if(locks, std::back_inserter(own), [&](const FileLock& l) { return sameOwner(l, owner); });
+    return own;
+}
+
+bool keptHere(const Node& node) { return node.nameless || node.dropped || (node.locks && !node.locks->here.empty()); }
+
+std::vector<FileLock> ownLocks(Mount& mount, const Node& node, const FileLock& owner) {
+    std::vector<FileLock> own = ownedBy(mount.client.metadata.locks().of(node.id), owner);
+    if (node.locks)
+        for (const FileLock& l : ownedBy(node.locks->here, owner)) own.push_back(l);
+    return own;
+}
+
+FileLock nothingOf(const FileLock& lock) {
+    FileLock nothing = lock;
+    nothing.type = LockType::kNone;
+    return nothing;
+}
+
+// With the file's turn.
+Task<Result<>> release(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock range) {
+    auto written = co_await mount.publish(node);
+    const std::vector<FileLock> own = ownLocks(mount, *node, range);
+    const bool wrote = std::ranges::any_of(own, [](const FileLock& l) { return l.type == LockType::kExclusive; });
+    // Later it would go over what the next program writes under its lock.
+    if (!written && wrote) (void)co_await mount.giveUp(node, written.error());
+    Result<> released = Ok{};
+    if (!keptHere(*node)) {
+        auto set = co_await mount.client.metadata.locks().set(node->id, range);
+        if (!set && set.code() != Code::NotSupported) released = set.error();
+    }
+    skua::setLock(locks->here, range);
+    co_return written ? released : written;
+}
+
+// With the file's turn. What others wrote under earlier locks is seen here afterwards, also under changes that are not committed.
+Task<Result<>> take(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted) {
+    CO_TRY_OK(co_await mount.publish(node));
+    if (!keptHere(*node)) {
+        auto set = co_await mount.client.metadata.locks().set(node->id, wanted);
+        if (set) {
+            Result<> seen = Ok{};
+            if (node->content && node->content->dirty())
+                seen = co_await mount.publish(node); // written meanwhile, over older bytes
+            if (seen && *set) seen = co_await mount.seeUnderLock(node, **set);
+            if (seen) co_return Ok{};
+            const FileLock nothing = nothingOf(wanted);
+            (void)co_await mount.client.metadata.locks().set(node->id, nothing);
+            co_return seen;
+        }
+        if (set.code() != Code::NotSupported) co_return set.error();
+    }
+    if (findConflict(locks->here, wanted)) co_return Error(Code::Conflict, "another program has a lock");
+    skua::setLock(locks->here, wanted);
+    co_return Ok{};
+}
+
+// With the file's turn: the owner has gone, and has afterwards what it had before `taken`.
+Task<> takeBack(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock taken, std::vector<FileLock> before) {
+    std::ranges::sort(before, {}, &FileLock::from);
+    for (const FileLock& l : before) (void)co_await take(mount, node, locks, l); // none is stronger: nobody can come between
+    FileLock rest = nothingOf(taken);
+    const u64 end = taken.to;
+    for (const FileLock& l : before) {
+        rest.to = std::min(l.from, end);
+        if (rest.from < rest.to) (void)co_await release(mount, node, locks, rest);
+        rest.from = std::max(rest.from, l.to);
+    }
+    rest.to = end;
+    if (rest.from < rest.to) (void)co_await release(mount, node, locks, rest);
+    co_return Ok{};
+}
+
+} // namespace
+
+LocksOfFile::~LocksOfFile() {
+    mount.client.metadata.locks().forget(inode);
+    if (const auto known = mount.locksOfFiles.find(inode); known != mount.locksOfFiles.end() && known->second.expired())
+        mount.locksOfFiles.erase(known);
+}
+
+bool LockWaits::circular(u64 owner) const {
+    u64 at = owner;
+    for (std::size_t steps = 0; steps <= on.size(); steps++) {
+        const auto next = on.find(at);
+        if (next == on.end()) return false;
+        at = next->second;
+        if (at == owner) return true;
+    }
+    return false;
+}
+
+const FileLock* lockHolderHere(Mount& mount, const Node& node, const FileLock& wanted) {
+    if (node.locks)
+        if (const FileLock* here = findConflict(node.locks->here, wanted)) return here;
+    return findConflict(mount.client.metadata.locks().of(node.id), wanted);
+}
+
+Task<Result<>> setLock(Mount& mount, NodePtr node, FileLock wanted, std::shared_ptr<LockWish> wish) {
+    wanted.client = mount.client.options.client;
+    const bool releases = wanted.type == LockType::kNone;
+    node->locking++;
+    Result<> done = Ok{};
+    if (node->pending && !node->nameless) done = co_await mount.publish(node); // no shard knows it, and its id may change
+    if (!done && !releases) {
+        node->locking--;
+        co_return done;
+    }
+    const std::shared_ptr<LocksOfFile> locks = locksOf(mount, *node);
+    auto turn = locks->turn.acquire();
+    co_await turn;
+    const std::vector<FileLock> before = ownLocks(mount, *node, wanted);
+    if (releases) {
+        done = co_await release(mount, node, locks, wanted);
+    } else {
+        done = co_await take(mount, node, locks, wanted);
+    }
+    if (wish) wish->decided = !wish->dropped;
+    if (done && !releases && wish && wish->dropped) co_await takeBack(mount, node, locks, wanted, before);
+    locks->turn.release();
+    node->locking--;
+    if (!before.empty() && wanted.type != LockType::kExclusive) locks->released.pulse();
+    co_return done;
+}
+
+Task<Result<std::optional<FileLock>>> lockHolder(Mount& mount, NodePtr node, FileLock wanted) {
+    wanted.client = mount.client.options.client;
+    std::optional<FileLock> holder;
+    if (const FileLock* here = lockHolderHere(mount, *node, wanted)) holder = *here;
+    if (holder || node->pending || keptHere(*node)) co_return holder;
+    auto asked = co_await mount.client.metadata.locks().holder(node->id, wanted);
+    if (asked.code() == Code::NotSupported) co_return holder;
+    co_return asked;
+}
+
+bool mayHaveLocks(Mount& mount, const Node& node, LockKind kind, u64 owner) {
+    FileLock any;
+    any.client = mount.client.options.client;
+    any.kind = kind;
+    any.owner = owner;
+    if (node.locking > 0) return true;
+    return node.locks &&
+           (!ownLocks(mount, node, any).empty() || !ownedBy(mount.client.metadata.locks().lost(node.id), any).empty());
+}
+
+Task<> releaseLocks(Mount& mount, NodePtr node, LockKind kind, u64 owner) {
+    FileLock all;
+    all.kind = kind;
+    all.owner = owner;
+    (void)co_await setLock(mount, node, all);
+    co_return Ok{};
+}
+
+Task<> handOverLocks(Mount& mount, NodePtr node) {
+    if (!node->locks) co_return Ok{};
+    const std::vector<FileLock> all = std::exchange(node->locks->here, {});
+    for (const FileLock& lock : all) {
+        auto set = co_await setLock(mount, node, lock);
+        if (!set) log::error("a lock was lost path={} error={}", mount.nodes.pathOf(node), set.error().message());
+    }
+    co_return Ok{};
+}
+
+bool hasLostLock(Mount& mount, const Node& node, LockUser user) {
+    return std::ranges::any_of(mount.client.metadata.locks().lost(node.id), [&](const FileLock& l) {
+        if (l.kind == LockKind::kWhole) return l.owner == user.handle;
+        return callers::sameGroup(static_cast<pid_t>(l.pid), user.pid);
+    });
+}
+
+Task<Result<>> checkLocks(Mount& mount, NodePtr node, LockUser user) {
+    if (!node->locks) co_return Ok{};
+    CO_TRY_OK(co_await mount.client.metadata.locks().sure(node->id));
+    if (hasLostLock(mount, *node, user)) co_return Error(Code::LockLost, "this program's lock on the file was lost");
+    co_return Ok{};
+}
+
+} // namespace skua::fuse

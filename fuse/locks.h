@@ -1,0 +1,68 @@
+// Locks on files that programs of this mount ask for: flock() and fcntl() (core/data/file_locks.h). The file's shard decides, for
+// the programs of all mounts (client/file_locks.h). Files that no shard knows are decided here, and all files while the cluster's
+// level is below 4.
+//
+// Before a lock is set or released, what was written here is committed: who gets a lock sees all that was written under earlier
+// ones. Closing a file releases its locks before any later request for a lock on that file is answered.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <vector>
+#include "core/async/sync.h"
+#include "core/data/file_locks.h"
+
+namespace skua::fuse {
+
+class Mount;
+struct Node;
+
+// Of one inode, while a program that has asked for a lock has it open. Several nodes may have the same inode (Node::ino).
+struct LocksOfFile {
+    LocksOfFile(Mount& mount, InodeId inode) : mount(mount), inode(inode) {}
+    ~LocksOfFile(); // forgets what is left
+    LocksOfFile(const LocksOfFile&) = delete;
+
+    Mount& mount;
+    const InodeId inode;
+    Semaphore turn{1};          // of requests, in the order in which they came
+    Event released;             // pulsed: who waits looks again at once
+    std::vector<FileLock> here; // that no shard keeps
+};
+
+// Programs that wait for locks. Each keeps a place of the kernel's queue, so there must be places for others (session.h).
+struct LockWaits {
+    u32 waiting = 0;
+    std::map<u64, u64> on; // owner of fcntl() locks -> the owner here that it waits for
+    bool circular(u64 owner) const;
+};
+
+// A program that may go while its request is under way.
+struct LockWish {
+    bool dropped = false; // it has gone: it has afterwards what it had before
+    bool decided = false; // too late for that
+};
+// Conflict: another program has a lock that forbids it.
+Task<Result<>> setLock(Mount& mount, std::shared_ptr<Node> node, FileLock wanted, std::shared_ptr<LockWish> wish = {});
+// Who forbids it; none: nobody.
+Task<Result<std::optional<FileLock>>> lockHolder(Mount& mount, std::shared_ptr<Node> node, FileLock wanted);
+// A program of this mount that forbids it; null: none.
+const FileLock* lockHolderHere(Mount& mount, const Node& node, const FileLock& wanted);
+// Perhaps: it may just be getting one.
+bool mayHaveLocks(Mount& mount, const Node& node, LockKind kind, u64 owner);
+Task<> releaseLocks(Mount& mount, std::shared_ptr<Node> node, LockKind kind, u64 owner);
+// A file without a name has got one: its locks are the shard's from now on.
+Task<> handOverLocks(Mount& mount, std::shared_ptr<Node> node);
+
+// A program that uses an open file: FileHandle::number, and its process.
+struct LockUser {
+    u64 handle = 0;
+    i32 pid = 0;
+};
+// Has it lost locks on the file, and not released them since? As far as is known.
+bool hasLostLock(Mount& mount, const Node& node, LockUser user);
+// The same after a question to the shard, if one is due. LockLost: it has.
+Task<Result<>> checkLocks(Mount& mount, std::shared_ptr<Node> node, LockUser user);
+
+} // namespace skua::fuse

@@ -1,0 +1,47 @@
+// Locks of files between clients (shard/locks.h). Parts of shard::Request (messages.h).
+#pragma once
+
+#include <optional>
+#include "core/base/message.h"
+#include "core/data/file_locks.h"
+#include "core/data/rows.h"
+
+namespace skua::shard {
+
+// Which lock forbids `wanted`.
+struct GetLock {
+    MESSAGE(26, GetLock)
+    SINCE(4)
+    InodeId inode;
+    FileLock wanted; // `client` is the sender
+    FIELDS(inode, wanted)
+    struct Reply {
+        std::optional<FileLock> holder; // none: it can be had
+        FIELDS(holder)
+    };
+};
+// Sets, changes or releases (type kNone) a lock, and extends the client's session. Conflict: somebody else's lock forbids it.
+// LockLost: `session` has ended, and with it all its locks.
+struct SetLock {
+    MESSAGE(90, SetLock)
+    SINCE(4)
+    InodeId inode;
+    FileLock lock; // the sender's, whatever its `client` and `session` say
+    Age session;   // of the locks that the client has in this shard; 0: it has none
+    FIELDS(inode, lock, session)
+    struct Reply {
+        Age session;           // 0: there was nothing to release
+        Attributes attributes; // what was written under earlier locks is in these
+        FIELDS(session, attributes)
+    };
+};
+// The client is still there. LockLost: the session has ended.
+struct KeepLocks {
+    MESSAGE(91, KeepLocks)
+    SINCE(4)
+    Age session;
+    FIELDS(session)
+    using Reply = Done;
+};
+
+} // namespace skua::shard

@@ -1,0 +1,26 @@
+// Locks: who has a lock on a file (flock, fcntl; core/data/file_locks.h), and the sessions that keep them.
+//
+//   (none) ──first lock──► session, until age + 30 s ──each lock, KeepLocks──► longer ──time is up──► all its locks are gone
+//
+// A client that was away for longer begins another session. Its commits name the session under whose locks they were written,
+// so that one which has lost its locks cannot write as if it had them. A client keeps to its side in client/file_locks.h.
+#pragma once
+
+#include "shard/context.h"
+
+namespace skua::shard::locks {
+
+inline constexpr u64 kSessionLives = 30 * kSecond; // of age, after what was heard last
+inline constexpr std::size_t kMostOnAFile = 4'096; // locks of all clients together
+
+// The leader's check, so that who waits for a lock writes nothing to the log.
+Result<> admit(const Reading&, const SetLock&);
+Result<SetLock::Reply> set(Context&, const SetLock&);
+Result<GetLock::Reply> holder(const Reading&, const GetLock&);
+Result<> keep(Context&, Age session);
+// LockLost: what was written under the locks of this session must not be committed. 0: it was written under none.
+Result<> check(const Context&, Age session);
+// The inode is gone.
+void forget(Context&, InodeId);
+
+} // namespace skua::shard::locks

@@ -1,0 +1,28 @@
+// SetLock, KeepLocks, GetLock: locks of files between clients.
+#include "shard/locks.h"
+#include "shard/ops/apply.h"
+
+namespace skua::shard {
+
+template <>
+Result<> admit(const Reading& r, const SetLock& op) {
+    return locks::admit(r, op);
+}
+
+template <>
+Result<SetLock::Reply> apply(Context& ctx, const SetLock& op) {
+    return locks::set(ctx, op);
+}
+
+template <>
+Result<Done> apply(Context& ctx, const KeepLocks& op) {
+    TRY_OK(locks::keep(ctx, op.session));
+    return Done{};
+}
+
+template <>
+Result<GetLock::Reply> read(const Reading& r, const GetLock& op) {
+    return locks::holder(r, op);
+}
+
+} // namespace skua::shard
