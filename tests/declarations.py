@@ -53,11 +53,13 @@ def split(text):
 
 class Declarations:
     """ids: name -> type; enums: name -> {value name: number}; structs: name -> ["type name", ...]; messages: (variant, tag) -> struct and
-    its reply; tables: (folder, letter) -> (key, row). `where` has path and line of each, `grown` what GROWN says of a struct."""
+    its reply; tables: (folder, letter) -> (key, row). `where` has path and line of each, `grown` what GROWN says of a struct,
+    `since` what SINCE says."""
 
     def __init__(self, texts):
         self.ids, self.enums, self.structs, self.messages, self.tables = {}, {}, {}, {}, {}
         self.where, self.grown, self.alias, self.tags, self.members, self.variants = {}, {}, {}, {}, {}, set()
+        self.since = {}
         for path, text in texts.items():
             if not re.search(r"FIELDS\(|_ID\(|strong_id|enum class", text):
                 continue
@@ -88,7 +90,7 @@ class Declarations:
     def scope(self, begin, end, name):
         """What stands in a namespace or in a struct, which is `name`. Bodies of functions are stepped over."""
         here = re.compile(r"\bnamespace\s+([\w:]+)\s*\{|\bstruct\s+(\w+)[^;{()]*\{|\benum\s+class\s+(\w+)(?:\s*:\s*(\w+))?\s*\{|\b(?:STRONG|WIDENED)_ID\((\w+),\s*([^)]+)\)"
-                          r"|\busing\s+(\w+)\s*=\s*([^;]+);|\bFIELDS\(|\bMESSAGE\((\d+)|\bkTag\s*=\s*(\d+)|\bGROWN\(([^)]*)\)|\{")
+                          r"|\busing\s+(\w+)\s*=\s*([^;]+);|\bFIELDS\(|\bMESSAGE\((\d+)|\bkTag\s*=\s*(\d+)|\bGROWN\(([^)]*)\)|\bSINCE\((\d+)\)|\{")
         at = begin
         while (m := here.search(self.text, at, end)):
             at = m.end()
@@ -130,6 +132,8 @@ class Declarations:
                 self.tags[name] = int(m[9] or m[10])
             elif m[11]:
                 self.grown[name] = m[11]
+            elif m[12]:
+                self.since[name] = int(m[12])
             elif m[0] == "{":
                 at = end_of(self.text, at - 1)
 
@@ -239,6 +243,10 @@ class Comparison:
             if why:
                 where = self.now.where.get(name) or self.now.where.get(self.key_of(name)) or self.snapshot
                 found[head] = f"{where}: {head}: {why} {RULES}"
+        for name, since in self.now.since.items():
+            if since <= self.level and f"\nstruct {name}: " not in text:
+                found[f"struct {name}"] = (f"{self.now.where[name]}: struct {name}: it says `SINCE({since})`, but the release of format {self.level} "
+                                           f"does not know it. Write `SINCE({self.level + 1})`. {RULES}")
         return found
 
     @staticmethod

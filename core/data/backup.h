@@ -26,7 +26,7 @@ inline constexpr u64 kHoldNs = 5 * kSecond;
 // Rows that were taken are given up when nobody has read of them for so long.
 inline constexpr u64 kUnreadNs = 2 * kMinute;
 inline constexpr std::size_t kPartBytes = 1u << 20;
-inline constexpr u32 kLevelNeeded = 3;
+inline constexpr u32 kLevelNeeded = 4; // for a restore; a backup changes no rows, and works at any level
 
 struct Row {
     Bytes key, value; // without the group's prefix
@@ -66,7 +66,7 @@ struct ReadRows {
 // From the first part on the group answers nothing else until FinishRestore.
 struct RestoreRows {
     MESSAGE(243, RestoreRows)
-    SINCE(3)
+    SINCE(4)
     u64 backup = 0;
     u64 part = 0; // from 0
     std::vector<Row> rows;
@@ -75,7 +75,7 @@ struct RestoreRows {
 };
 struct FinishRestore {
     MESSAGE(244, FinishRestore)
-    SINCE(3)
+    SINCE(4)
     u64 backup = 0, parts = 0;
     Wall taken;
     Age age;         // the group is that old from here on: what the lost one had promised until some age has ended by then
@@ -86,7 +86,7 @@ struct FinishRestore {
 // The same for the registry, at once and after all others: what the backup has of its rows. It keeps its own servers and groups.
 struct RestoreDisks {
     MESSAGE(247, RestoreDisks)
-    SINCE(3)
+    SINCE(4)
     std::vector<Row> rows;
     u64 seconds = 0; // since the backup
     FIELDS(rows, seconds)
@@ -95,7 +95,7 @@ struct RestoreDisks {
 // An administrator's word that the restore is what was wanted: blocks that nothing refers to may be erased again.
 struct ConfirmRestore {
     MESSAGE(245, ConfirmRestore)
-    SINCE(3)
+    SINCE(4)
     FIELDS()
     using Reply = Done;
 };

@@ -39,6 +39,12 @@ def fields_are_added_at_the_end_and_say_since_when():
 
 
 @promise
+def a_message_cannot_claim_a_level_whose_release_lacks_it():
+    said = complaint("core/data/backup.h", ("SINCE(4)", "SINCE(3)"))
+    assert "backup::RestoreRows" in said and "Write `SINCE(4)`" in said, said
+
+
+@promise
 def keys_never_change():
     assert "Make another table" in complaint("shard/schema.h", ("FIELDS(service, block)", "u8 more = 0; FIELDS(service, block, more) GROWN(3, 2)"))
 

@@ -45,8 +45,8 @@ protected:
         EXPECT_TRUE(wire::decode(say(backup::GetRestored{}), reply));
         return reply;
     }
-    void raiseLevel() {
-        for (auto& [_, h] : hosts) h.server->setReadyLevel(3);
+    void raiseLevel(u32 level = backup::kLevelNeeded) {
+        for (auto& [_, h] : hosts) h.server->setReadyLevel(level);
         run(2 * kSecond);
     }
     u32 lead = 0;
@@ -150,7 +150,13 @@ TEST_F(RaftBackup, ARestoreThatWasInterruptedGoesOnUnderTheNextLeader) {
     EXPECT_EQ(change("get"), "a;");
 }
 
-TEST_F(RaftBackup, AnEarlierLevelTakesNoRestore) { EXPECT_EQ(say(backup::RestoreRows{5, 0, {}}), "NotSupported"); }
+TEST_F(RaftBackup, AnEarlierLevelTakesNoRestore) {
+    raiseLevel(3);
+    EXPECT_EQ(say(backup::RestoreRows{5, 0, {}}), "NotSupported");
+    EXPECT_EQ(say(backup::FinishRestore{}), "NotSupported");
+    EXPECT_EQ(say(backup::RestoreDisks{}), "NotSupported");
+    EXPECT_EQ(say(backup::ConfirmRestore{}), "NotSupported");
+}
 
 } // namespace
 } // namespace skua::raft
