@@ -81,6 +81,18 @@ Task<> readPart(Taking& t, Source& source) {
     co_return Ok{};
 }
 
+// Asks without holding anything, so that a group without a leader does not make the clients of the others wait.
+Task<> probe(Taking& t, GroupId group) {
+    const backup::GetRestored request;
+    const auto state = co_await t.client.metadata.caller().query(group, request);
+    if (!state) t.note(named(group, state.error()));
+    else if (state->restoring != 0 || !state->confirmed)
+        t.note(Error(Code::Conflict,
+                     "a restore is under way or not confirmed, and its backup may be needed again; finish it, "
+                     "and run `skua admin restore --confirm`"));
+    co_return Ok{};
+}
+
 struct Done {
     BackupHead head;
     BackupEnd end;
@@ -90,12 +102,20 @@ struct Done {
 Task<Result<Done>> backUpOnce(Client& client, BackupWriter& file) {
     CO_TRY_OK(co_await client.cluster.refresh());
     const registry::ClusterMap map = client.cluster.map();
+    // Servers that wait for a restore look like this. Their backup would replace or hide the one that is needed.
+    if (map.disks.empty())
+        co_return Error(Code::Conflict, "the cluster has no disks, so it is new or waits for `skua admin restore`");
     Taking t{client, file, randomFromKernel() | 1, {}};
     for (const auto& row : map.groups) {
         if (!row.formatted) co_return Error(Code::Unavailable, groupName(row.id) + " is not formatted yet");
         t.sources.push_back({{row.id, 0, 0, {}, 0}, {}, {}});
     }
     if (t.sources.size() != map.shards + 2u) co_return Error(Code::Unavailable, "the cluster does not have all its groups yet");
+
+    TaskGroup probes;
+    for (const Source& source : t.sources) probes.spawn(probe(t, source.group.group));
+    co_await probes.all();
+    CO_TRY_OK(t.failed);
 
     Done done;
     const Monotonic begun = client.clock.now();

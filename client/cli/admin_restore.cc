@@ -10,6 +10,7 @@
 #include "client/cli/admin.h"
 #include "client/cli/all.h"
 #include "client/cli/backup_file.h"
+#include "client/cli/endangered.h"
 
 namespace skua::cli {
 
@@ -20,7 +21,7 @@ constexpr int kLevelLooks = 240; // 250 ms apart
 
 struct Options {
     std::string path;
-    bool confirm = false, json = false;
+    bool confirm = false, force = false, json = false;
 };
 
 Task<> pause(Client& client) {
@@ -167,8 +168,23 @@ Task<Result<>> restore(Client& client, std::string path, bool json) {
     co_return Ok{};
 }
 
-Task<Result<>> confirm(Client& client, bool json) {
+// The blocks of an unreadable file may still exist in a place that only a newer backup knows. Confirming would erase them.
+Task<Result<>> checkReadable(Client& client) {
+    const Endangered found = co_await findEndangered(client, 0);
+    if (found.unreadable > 0)
+        co_return Error(Code::Conflict,
+                        fmt::format("{} {} cannot be read; `skua find --endangered` lists the files. Start missing disks, "
+                                    "or restore a newer backup. To accept the loss, add --force",
+                                    found.unreadable, found.unreadable == 1 ? "file or past version" : "files or past versions"));
+    if (!found.unjudged.empty())
+        co_return Error(Code::Unavailable,
+                        fmt::format("not all files could be checked ({}); try again, or add --force", *found.unjudged.begin()));
+    co_return Ok{};
+}
+
+Task<Result<>> confirm(Client& client, bool force, bool json) {
     CO_TRY_OK(co_await client.cluster.refresh());
+    if (!force) { CO_TRY_OK(co_await checkReadable(client)); }
     Asking all{client};
     TaskGroup asked;
     for (const GroupId group : restoredGroups(client)) asked.spawn(ask(all, group, backup::ConfirmRestore{}));
@@ -187,17 +203,19 @@ void addAdminRestore(Commands& all) {
         all.add("admin restore", "Restores the metadata from a backup, into empty metadata servers; the disks keep their blocks",
                 "skua admin restore /backup", [&all, o]() -> int {
                     if (o->confirm != o->path.empty()) return usage("name a backup, or use --confirm");
+                    if (o->force && !o->confirm) return usage("--force needs --confirm");
                     const auto path = o->confirm ? Result<std::string>(std::string()) : backupToRead(o->path);
                     if (!path) return fail(path.error());
                     return withProcess(all.settings, [&](client::Process& process) {
                         return withClusterKey(process, [&](Client& client, net::Pool&) {
-                            return o->confirm ? confirm(client, o->json) : restore(client, *path, o->json);
+                            return o->confirm ? confirm(client, o->force, o->json) : restore(client, *path, o->json);
                         });
                     });
                 });
     f.positional("FILE", o->path, "The backup; of a folder the newest one in it", false);
     f.flag("--confirm", o->confirm,
            "The restored metadata is what was wanted: blocks that no file refers to may be erased again");
+    f.flag("--force", o->force, "With --confirm: confirm even if some files cannot be read");
     f.flag("--json", o->json, "Print JSON");
 }
 
