@@ -13,16 +13,61 @@ namespace skua::cli {
 
 namespace {
 
-constexpr u64 kAtOnce = 2; // files; each has a few spans in memory
+constexpr u64 kAtOnce = 2; // files at full speed; each has a few spans in memory
 constexpr int kTries = 3;  // for a file that somebody writes to
+
+constexpr u64 kWorkNs = 50 * kMillisecond, kLongestPauseNs = 3 * kSecond;
+
+struct ApplyFlags {
+    std::string path;
+    bool dry = false, full_speed = false, purge = false, json = false;
+};
+
+// Leaves the cluster to other clients for three quarters of the time. Only one task may use it at a time.
+class Pace {
+public:
+    Pace(Clock& clock, bool pauses) : clock_(clock), pauses_(pauses), since_(clock.now()) {}
+    Task<> pauseIfDue() {
+        const u64 worked = clock_.now().value - since_.value;
+        if (!pauses_ || worked < kWorkNs) co_return Ok{};
+        const u64 pause = std::min(3 * worked, kLongestPauseNs);
+        Sleep nap(clock_, pause);
+        co_await nap;
+        paused_ns += pause;
+        since_ = clock_.now();
+        co_return Ok{};
+    }
+    u64 paused_ns = 0;
+
+private:
+    Clock& clock_;
+    const bool pauses_;
+    Monotonic since_;
+};
+
+// Pauses inside a file, too, because one file may take hours.
+class PacedSource final : public client::Source {
+public:
+    PacedSource(client::FileReader& reader, Pace& pace) : source_(reader), pace_(pace) {}
+    Task<Result<Some>> next() override {
+        co_await pace_.pauseIfDue();
+        co_return co_await source_.next();
+    }
+
+private:
+    client::ReaderSource source_;
+    Pace& pace_;
+};
 
 struct Applying {
     FileSystem& fs;
     Progress& progress;
-    bool dry = false;
+    const ApplyFlags& flags;
+    const bool paced = !flags.full_speed && !flags.dry;
+    Pace pace{fs.client().clock, paced};
     std::vector<InodeId> dirs{}; // by depth, of the walk's place
     std::set<u64> linked{};      // files with several names, seen before
-    Semaphore permits{kAtOnce};
+    Semaphore permits{paced ? 1 : kAtOnce};
     u64 files = 0, changed = 0, bytes = 0, failed = 0, busy = 0;
 };
 
@@ -44,7 +89,7 @@ Task<Result<bool>> fits(client::FileReader& reader, const Policy& policy) {
     co_return true;
 }
 
-// The bytes that were replaced are the same as the new ones: they are not kept as a past version.
+// Ends the retention of the old copy. This is not the default, because earlier backups know only the blocks of that copy.
 Task<> forget(Client& client, InodeId inode, ContentId old) {
     shard::PastContents ask;
     ask.inode = inode;
@@ -55,8 +100,8 @@ Task<> forget(Client& client, InodeId inode, ContentId old) {
     co_return Ok{};
 }
 
-Task<Result<>> copyAnew(Client& client, client::FileReader& reader, client::FileWriter& writer) {
-    client::ReaderSource source(reader);
+Task<Result<>> copyAnew(Client& client, client::FileReader& reader, client::FileWriter& writer, Pace& pace) {
+    PacedSource source(reader, pace);
     CO_TRY_OK(co_await client::appendAll(writer, source));
     shard::SetContent set;
     set.inode = reader.attributes().inode;
@@ -83,19 +128,20 @@ Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     CO_TRY(const auto reader, co_await all.fs.open(inode));
     CO_TRY(const bool fine, co_await fits(*reader, policy));
     if (fine) co_return false;
-    if (all.dry) co_return true;
+    if (all.flags.dry) co_return true;
     client::FileWriter writer(client, policy, inode.shard());
-    const auto done = co_await copyAnew(client, *reader, writer);
+    const auto done = co_await copyAnew(client, *reader, writer, all.pace);
     if (!done && done.code() != Code::OutcomeUnknown) co_await writer.giveUp();
     CO_TRY_OK(done);
     const ContentId old = reader->content();
-    co_await forget(client, inode, old);
+    if (all.flags.purge) co_await forget(client, inode, old);
     co_return true;
 }
 
 Task<Result<>> applyTo(Applying& all, Walked file, InodeId dir) {
     auto permit = all.permits.acquire();
     co_await permit;
+    co_await all.pace.pauseIfDue();
     Result<bool> done = false;
     for (int i = 0; i < kTries; i++) {
         done = co_await rewrite(all, file.attributes.inode, dir);
@@ -122,18 +168,13 @@ Task<Result<>> applyTo(Applying& all, Walked file, InodeId dir) {
 
 Task<Result<>> nothing() { co_return Ok{}; }
 
-struct ApplyFlags {
-    std::string path;
-    bool dry = false, json = false;
-};
-
 Task<int> applyPolicy(Client& client, std::string path, ApplyFlags flags) {
     FileSystem fs(client);
     const auto top = co_await fs.stat(path);
     if (!top) co_return fail(top.error());
     if (!top->inode.isDirectory()) co_return fail(path + " is not a directory; only directories have policies");
     Progress progress(client.clock);
-    Applying all{fs, progress, flags.dry};
+    Applying all{fs, progress, flags};
     Walk walk;
     walk.enter = [&](const Walked& w) {
         if (!w.attributes.inode.isDirectory()) return true;
@@ -150,10 +191,16 @@ Task<int> applyPolicy(Client& client, std::string path, ApplyFlags flags) {
     const auto done = co_await walkTree(fs, path, walk);
     co_await progress.stop();
     if (flags.json)
-        print(nlohmann::json{{"files", all.files}, {"rewritten", all.changed}, {"bytes", all.bytes}, {"changing", all.busy}});
+        print(nlohmann::json{{"files", all.files},
+                             {"rewritten", all.changed},
+                             {"bytes", all.bytes},
+                             {"changing", all.busy},
+                             {"paused_ms", all.pace.paused_ns / kMillisecond}});
     else
         print(fmt::format("{}: {} of {} files {}, {}\n", shownName(path), all.changed, all.files,
                           flags.dry ? "would be written anew" : "written anew", humanBytes(all.bytes)));
+    if (!flags.json && !flags.dry && all.changed > 0)
+        print("next: `skua admin backup`, because earlier backups know only the old copies\n");
     if (all.busy > 0) fail(fmt::format("{} files were being written to, and stay as they are; run the command again", all.busy));
     if (!done) co_return fail(done.error());
     co_return all.failed + all.busy > 0 || walk.failures ? kFailed : kFine;
@@ -171,6 +218,8 @@ void addPolicyApply(Commands& all) {
         });
     f.positional("DIR", o->path, "Directory in SkuaFS; everything below it is looked at");
     f.flag("-n,--dry-run", o->dry, "Only count the files");
+    f.flag("--full-speed", o->full_speed, "Do not pause; by default the command works about a quarter of the time");
+    f.flag("--purge", o->purge, "Do not keep the old copies as past versions; earlier backups then cannot restore these files");
     f.flag("--json", o->json, "Print JSON");
 }
 

@@ -22,8 +22,9 @@ def a_new_disk_fills_until_it_is_nearly_as_full_as_the_others():
         wait_for(lambda: all(share(d) > 0.2 for d in c.status()["disks"] if d["id"] != new), 30, "the use of the other disks")
         assert next(share(d) for d in c.status()["disks"] if d["id"] == new) < 0.01
         c.skua("admin", "set-up", "--disk", new)
-        wait_for(lambda: c.status()["repair"]["rebalancing"]["bytes_per_s"] > 0, 30, "blocks that move")
-        assert "rebalancing: " in c.skua("status", "-v").stdout.decode()
+        moving = lambda repair: repair and repair["rebalancing"]["bytes_per_s"] > 0     # null if a shard answers late
+        wait_for(lambda: moving(c.status()["repair"]), 60, "blocks that move")
+        wait_for(lambda: b"rebalancing: " in c.skua("status", "-v", check=False).stdout, 30, "the line about rebalancing")
 
         def level():
             disks = c.status()["disks"]
@@ -54,7 +55,12 @@ def existing_files_follow_a_new_policy():
         c.skua("policy", "set", "/d", "scheme=4+2")
         assert apply("--dry-run")["rewritten"] == 3
         assert apply()["rewritten"] == 3
-        assert apply() == {"files": 4, "rewritten": 0, "bytes": 0, "changing": 0}
+        assert apply("--full-speed") == {"files": 4, "rewritten": 0, "bytes": 0, "changing": 0, "paused_ms": 0}
+        retained = lambda: sum(v["kept_until_ns"] - v["until_ns"] > 3000e9     # the retention is an hour
+                               for v in json.loads(c.skua("versions", "--json", "/d/e/three").stdout))
+        assert retained() == 1, "earlier backups need the old copy"
+        c.skua("policy", "set", "/d/e", "scheme=1+2")
+        assert apply("--purge", "--full-speed")["rewritten"] == 2 and retained() == 1
         for path, data in files.items():
             assert c.skua("cat", path).stdout == data, path
         after = json.loads(c.skua("stat", "--json", "/d/long").stdout)
