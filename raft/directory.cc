@@ -5,6 +5,20 @@
 
 namespace skua::raft {
 
+namespace {
+
+// The map leaves removed disks out, but the hints name them. A shard needs the highest id to tell a removed disk from one that
+// is newer than its map.
+registry::ClusterMap withLastDisk(registry::ClusterMap map, const std::vector<registry::DiskHint>& hints) {
+    registry::DiskRow last;
+    last.state = registry::DiskState::kRemoved;
+    for (const registry::DiskHint& hint : hints) last.id = std::max(last.id, hint.id);
+    if (last.id.value != 0 && std::ranges::count(map.disks, last.id, &registry::DiskRow::id) == 0) map.disks.push_back(last);
+    return map;
+}
+
+} // namespace
+
 std::vector<net::Address> Directory::membersOf(GroupId group) {
     std::vector<net::Address> found;
     if (group == kRegistryGroup) {
@@ -32,7 +46,7 @@ void Directory::suspect(GroupId group) {
     if (group == kRegistryGroup) addresses_ = registry_();
 }
 
-bool Directory::install(const registry::ClusterMap& map) {
+bool Directory::install(const registry::ClusterMap& map, const std::vector<registry::DiskHint>& hints) {
     if (map.version <= map_.version) return false;
     if (map_.cluster.value != 0 && map.cluster != map_.cluster) return false;
     if (map.servers.empty() && !map_.servers.empty()) {
@@ -49,7 +63,7 @@ bool Directory::install(const registry::ClusterMap& map) {
         return false;
     }
     map_ = map;
-    if (installed) installed(map_);
+    if (installed) installed(withLastDisk(map_, hints));
     changed_.pulse();
     return true;
 }
@@ -60,7 +74,7 @@ Task<> followMap(Clock& clock, net::GroupCaller& caller, Directory& directory, c
         get.since = directory.map().version;
         get.wait = get.since != registry::MapVersion{};
         auto reply = co_await caller.query(kRegistryGroup, get, get.wait);
-        if (reply && reply->map && directory.install(*reply->map)) continue;
+        if (reply && reply->map && directory.install(*reply->map, reply->disks)) continue;
         Sleep nap(clock, reply && !reply->map ? 10 * kMillisecond : 500 * kMillisecond);
         co_await nap;
     }

@@ -23,9 +23,10 @@ public:
 
     const registry::ClusterMap& map() const { return map_; }
     // Only a newer map of the same cluster that still has servers; else it is kept out.
-    bool install(const registry::ClusterMap& map);
+    // `hints` came in the same answer as the map.
+    bool install(const registry::ClusterMap& map, const std::vector<registry::DiskHint>& hints = {});
     Event& changed() { return changed_; }
-    // Told of every map that is installed.
+    // Told of every map that is installed. If the disk with the highest id was removed, this map has a row that says so.
     std::function<void(const registry::ClusterMap&)> installed;
 
 private:

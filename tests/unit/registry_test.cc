@@ -1,4 +1,6 @@
 // The registry's machine: registration, fencing, groups, heartbeats, silence.
+#include "raft/directory.h"
+#include "shard/disks.h"
 #include "tests/unit/registry_harness.h"
 
 namespace skua::registry {
@@ -226,6 +228,21 @@ TEST_F(RegistryTest, BytesThatAreNoRequestAreRefused) {
         if (machine.classify(body) == raft::StateMachine::Class::kCommand) (void)machine.admit(kv, now(), c);
         else if (machine.classify(body) == raft::StateMachine::Class::kQuery) (void)machine.query(kv, now(), c, true);
     }
+}
+
+TEST_F(RegistryTest, ARestartedShardKnowsThatTheHighestDiskWasRemoved) {
+    const ServerId blocks = server("blocks-1", ServerRole::kBlocks).id;
+    const BlockServiceId kept = disk(blocks, 5).id, removed = disk(blocks, 6).id;
+    ASSERT_TRUE(ask(SetDisk{removed, DiskState::kRemoved, {}}));
+    shard::Disks disks;
+    raft::Directory directory([] { return std::vector<std::string>{}; });
+    directory.installed = [&](const ClusterMap& map) { disks.install(map); };
+    const GetMap::Reply reply = ask(GetMap{}).value();
+    ASSERT_TRUE(directory.install(*reply.map, reply.disks));
+    EXPECT_EQ(disks.standing(kept), shard::Standing::kThere);
+    EXPECT_EQ(disks.standing(removed), shard::Standing::kLost);
+    EXPECT_EQ(disks.standing({removed.value + 1}), shard::Standing::kThere) << "it may be newer than the map";
+    EXPECT_EQ(directory.map().disks.size(), 1u);
 }
 
 TEST_F(RegistryTest, SaysWhatIsWrongWithItsRows) {
