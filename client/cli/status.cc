@@ -8,6 +8,7 @@
 #include <set>
 #include "client/cli/admin.h"
 #include "client/cli/all.h"
+#include "client/cli/disk_infos.h"
 #include "client/cli/endangered.h"
 #include "client/cli/mounts.h"
 #include "client/cli/repairs.h"
@@ -276,6 +277,7 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     out["degraded"] = works && !healthy;
     out["writable"] = written.has_value();
     out["level"] = upgrade.levels ? nlohmann::json(levels.level) : nlohmann::json(); // null: not known
+    if (upgrade.levels && levels.under_way) out["upgrade"] = {{"state", levels.headline}, {"waits", levels.waits}};
     out["mounts"] = nlohmann::json::array();
     for (const auto& m : mounts) {
         std::string waiting;
@@ -311,6 +313,13 @@ void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, 
         report.facts["healthy"] = false;
         report.facts["degraded"] = true;
     }
+}
+
+void addFolders(client::Process& process, StatusReport& report) {
+    DiskInfos infos;
+    (void)process.run(askDiskInfos(process.pool(), process.client().cluster, infos));
+    for (nlohmann::json& disk : report.facts["disks"])
+        if (const auto info = infos.find(disk["id"].get<u32>()); info != infos.end()) disk["folder"] = info->second.path;
 }
 
 std::string mountsText(const std::string& config, const std::vector<MountPoint>& mounts, bool details) {
@@ -349,6 +358,7 @@ void addStatus(Commands& all) {
             auto done = process.run(status(process.client(), hostFacts(process), troublesOf(process), mounts, report));
             if (!done) return fail(done.error());
             addLocal(config, mounts, report);
+            if (o->json || o->details) addFolders(process, report);
             if (o->json) {
                 print(report.facts);
             } else {

@@ -224,10 +224,15 @@ std::string allDetails(const StatusReport& r) {
         text += fmt::format("server {} at {}: {}\n", textOf(s, "name"), textOf(s, "address"),
                             s["up"].get<bool>() ? "up" : "does not answer");
     for (const Json& d : f["disks"])
-        text += fmt::format("disk {} of {}: {}{}, {} of {} used\n", d["id"].get<u64>(), textOf(d, "server"), textOf(d, "state"),
+        text += fmt::format("disk {} of {}: {}{}, {} of {} used{}\n", d["id"].get<u64>(), textOf(d, "server"), textOf(d, "state"),
                             d["silent"].get<bool>() ? ", does not answer" : "", humanBytes(d["used"].get<u64>()),
-                            humanBytes(d["capacity"].get<u64>()));
+                            humanBytes(d["capacity"].get<u64>()),
+                            d.contains("folder") ? ", in " + shownName(textOf(d, "folder")) : "");
     for (const Json& g : f["groups"]) text += groupDetails(g);
+    if (f.contains("upgrade")) {
+        text += fmt::format("upgrade: {}\n", textOf(f["upgrade"], "state"));
+        for (const Json& wait : f["upgrade"]["waits"]) text += fmt::format("upgrade: {}\n", wait.get<std::string>());
+    }
     if (f.contains("repair") && f["repair"].contains("rebalancing")) {
         const u64 speed = f["repair"]["rebalancing"]["bytes_per_s"].get<u64>();
         if (speed > 0) text += fmt::format("rebalancing: {} a second move from full disks to emptier ones\n", humanBytes(speed));

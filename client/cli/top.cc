@@ -7,8 +7,8 @@
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <set>
-#include "blocks/messages.h"
 #include "client/cli/all.h"
+#include "client/cli/disk_infos.h"
 #include "client/cli/repairs.h"
 #include "core/base/config.h"
 #include "core/net/keys.h"
@@ -27,20 +27,9 @@ constexpr int kFallbackRows = 50;
 // Counters since the servers started.
 struct Counters {
     u64 at = 0;
-    std::map<u32, blocks::DiskInfo> disks;
+    DiskInfos disks;
     std::map<u32, u64> requests; // by metadata server
 };
-
-Task<> countDisks(net::Transport& transport, net::Address server, Counters& all) {
-    net::Message message;
-    message.kind = net::Kind::kBlocks;
-    message.body = net::encodeRequest(blocks::Info{});
-    const auto answer = co_await transport.call(server, std::move(message), kSecond);
-    blocks::Info::Reply reply;
-    if (!answer || !wire::decode(answer->body, reply)) co_return Ok{};
-    for (const blocks::DiskInfo& disk : reply.disks) all.disks[disk.service.value] = disk;
-    co_return Ok{};
-}
 
 Task<> countRequests(net::Transport& transport, registry::ServerRow server, Counters& all) {
     net::Message message;
@@ -58,12 +47,12 @@ Task<Result<Counters>> count(Client& client, net::Transport& transport, net::Tra
     Counters all;
     all.at = client.clock.now().value;
     TaskGroup asked;
+    asked.spawn(askDiskInfos(transport, client.cluster, all.disks));
     const std::map<u32, registry::ServerHint> hints = client.cluster.serverHints();
     const std::vector<registry::ServerRow> rows = client.cluster.map().servers;
     for (const registry::ServerRow& row : rows) {
         if (const auto hint = hints.find(row.id.value); hint == hints.end() || !hint->second.up) continue;
-        if (row.role == registry::ServerRole::kBlocks) asked.spawn(countDisks(transport, row.address, all));
-        else if (row.role == registry::ServerRole::kShard && servers) asked.spawn(countRequests(*servers, row, all));
+        if (row.role == registry::ServerRole::kShard && servers) asked.spawn(countRequests(*servers, row, all));
     }
     co_await asked.all();
     co_return all;

@@ -76,6 +76,13 @@ TEST_F(CliStatus, DetailsListServersDisksAndGroups) {
         EXPECT_NE(all.find(line), std::string::npos) << line << all;
 }
 
+TEST_F(CliStatus, DetailsShowHowFarAnUpgradeIs) {
+    report.facts["upgrade"]["state"] = "The cluster has level 3.";
+    report.facts["upgrade"]["waits"].push_back("shard-0 runs an earlier release");
+    EXPECT_NE(text(true).find("upgrade: The cluster has level 3.\nupgrade: shard-0 runs an earlier release\n"),
+              std::string::npos);
+}
+
 TEST_F(CliStatus, MissingBlockServerIsOneProblemWithItsDisk) {
     degraded();
     serverNamed("blocks-1")["up"] = false;
