@@ -1,4 +1,4 @@
-// admin: what those who run a cluster need: servers, replace-server, fsck. Disks and leaders have files of their own.
+// admin: what those who run a cluster need: servers, replace-server, remove-server, fsck. Other commands have their own files.
 #include "client/cli/admin.h"
 
 #include <fmt/format.h>
@@ -6,6 +6,7 @@
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
+#include "client/cli/disk_infos.h"
 #include "client/cli/fsck.h"
 #include "client/cli/local_cluster.h"
 #include "core/base/config.h"
@@ -14,19 +15,25 @@ namespace skua::cli {
 
 namespace {
 
-Task<Result<>> servers(Client& client, bool as_json) {
+Task<Result<>> servers(Client& client, net::Transport& transport, bool as_json) {
     CO_TRY_OK(co_await client.cluster.refresh());
+    DiskInfos infos;
+    co_await askDiskInfos(transport, client.cluster, infos);
     const auto& hints = client.cluster.serverHints();
     nlohmann::json json = nlohmann::json::array();
     for (const auto& s : client.cluster.map().servers) {
         const auto h = hints.find(s.id.value);
         const bool up = h != hints.end() && h->second.up;
         std::string disks;
-        nlohmann::json ids = nlohmann::json::array();
+        nlohmann::json ids = nlohmann::json::array(), folders = nlohmann::json::object();
         for (const auto& d : client.cluster.map().disks)
             if (d.server == s.id) {
-                disks += (disks.empty() ? "  disks " : ",") + std::to_string(d.id.value);
+                disks += (disks.empty() ? "  disks " : ", ") + std::to_string(d.id.value);
                 ids.push_back(d.id.value);
+                const auto info = infos.find(d.id.value);
+                if (info == infos.end()) continue;
+                disks += fmt::format(" ({})", shownName(info->second.path));
+                folders[std::to_string(d.id.value)] = info->second.path;
             }
         if (as_json)
             json.push_back({{"id", s.id.value},
@@ -34,7 +41,8 @@ Task<Result<>> servers(Client& client, bool as_json) {
                             {"address", s.address.text},
                             {"domain", s.domain},
                             {"up", up},
-                            {"disks", ids}});
+                            {"disks", ids},
+                            {"folders", folders}});
         else
             print(std::to_string(s.id.value) + "  " + s.name + "  " + s.address.text +
                   (s.domain.empty() ? "" : "  domain " + s.domain) + disks + (up ? "" : "  AWAY") + "\n");
@@ -194,6 +202,43 @@ int replaceHere(client::Process& process, Replace o) {
     return kFine;
 }
 
+// A running server of the same kind that shares no group with `leaving`, so that each group keeps its number of copies.
+Result<std::string> successorOf(client::Cluster& cluster, const registry::ServerRow& leaving) {
+    if (leaving.replaced_by.value != 0) return std::to_string(leaving.replaced_by.value); // the command was interrupted
+    for (const registry::ServerRow& other : cluster.map().servers) {
+        if (other.id == leaving.id || other.role != leaving.role || other.replaced_by.value != 0) continue;
+        const auto hint = cluster.serverHints().find(other.id.value);
+        if (hint == cluster.serverHints().end() || !hint->second.up) continue;
+        const auto shared = [&](const registry::GroupRow& g) {
+            return std::ranges::count(g.members, leaving.id, &raft::Member::server) > 0 &&
+                   std::ranges::count(g.members, other.id, &raft::Member::server) > 0;
+        };
+        if (std::ranges::none_of(cluster.map().groups, shared)) return other.name;
+    }
+    return Error(
+        Code::Conflict,
+        fmt::format("no server can take over all groups of {}; start a new server of the same kind first", leaving.name));
+}
+
+int removeServer(client::Process& process, const std::string& text) {
+    client::Cluster& cluster = process.client().cluster;
+    const auto row = serverNamed(cluster.map(), text);
+    if (!row) return fail(row.error());
+    if (row->role == registry::ServerRole::kMount) return fail(fmt::format("{} is a mount; unmount it instead", row->name));
+    int code = kFine;
+    if (row->role != registry::ServerRole::kBlocks) {
+        const auto successor = successorOf(cluster, *row);
+        if (!successor) return fail(successor.error());
+        const Replace replace{row->name, *successor};
+        code = withClusterKey(process, [&](Client& client, net::Pool&) { return replaceServer(client, replace); });
+    } else if (disksNamed(cluster.map(), row->name)) {
+        code = removeDisks(process, row->name);
+    }
+    if (code == kFine)
+        print(fmt::format("the cluster no longer needs {}; if it still runs, stop it and disable its service\n", row->name));
+    return code;
+}
+
 } // namespace
 
 Result<registry::ServerRow> serverNamed(const registry::ClusterMap& map, const std::string& text) {
@@ -220,6 +265,13 @@ void addAdmin(Commands& all) {
         f.positional("NAME", o->name, "Name or id of the server, as `skua admin servers` shows it");
         f.option("--with", o->with, "Name or id of the server that takes over its groups");
     }
+    auto leaving = std::make_shared<std::string>();
+    all.add("admin remove-server", "Retires a drained block server, or a metadata server whose groups another one can take over",
+            "skua admin remove-server blocks-3",
+            [&all, leaving] {
+                return withProcess(all.settings, [&](client::Process& process) { return removeServer(process, *leaving); });
+            })
+        .positional("NAME", *leaving, "Name or id of the server, as `skua admin servers` shows it");
     all.add("admin fsck", "Checks all metadata while clients work", "skua admin fsck", [&all] {
         Fsck found;
         const int code = withClient(all.settings, [&](Client& client) { return fsck(client, found); });
@@ -233,7 +285,10 @@ void addAdmin(Commands& all) {
     });
     auto json = std::make_shared<bool>(false);
     Flags& list = all.add("admin servers", "Lists the servers and their disks", "skua admin servers", [&all, json] {
-        return withClient(all.settings, [&](Client& client) { return servers(client, *json); });
+        return withProcess(all.settings, [&](client::Process& process) -> int {
+            const auto done = process.run(servers(process.client(), process.pool(), *json));
+            return done ? kFine : fail(done.error());
+        });
     });
     list.flag("--json", *json, "Print JSON");
     addAdminBackup(all);

@@ -18,6 +18,8 @@ struct NamedDisk {
 };
 // One disk by its number, or all of a server.
 Result<std::vector<NamedDisk>> disksNamed(const registry::ClusterMap& map, const std::string& text);
+// Removes the disks that disksNamed() finds, unless a file needs one of them. Returns the exit code.
+int removeDisks(client::Process& process, const std::string& text);
 // "registry", "cdc", "shard:3" and back.
 Result<GroupId> groupNamed(const std::string& text);
 std::string groupName(GroupId group);

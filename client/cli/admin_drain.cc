@@ -23,9 +23,10 @@ Task<Result<>> drain(Client& client, std::string text) {
     CO_TRY_OK(co_await client.cluster.refresh());
     CO_TRY(const auto disks, disksNamed(client.cluster.map(), text));
     for (const NamedDisk& disk : disks) {
-        if (disk.row.state == DiskState::kDead)
-            co_return Error(Code::Invalid,
-                            disk.text + " is dead: what was on it is written again elsewhere without being asked for");
+        if (disk.row.state == DiskState::kDead) {
+            print(fmt::format("{} is dead and needs no drain: the cluster rebuilds its blocks on other disks\n", disk.text));
+            continue;
+        }
         CO_TRY_OK(co_await set(client, disk.row.id, DiskState::kDraining));
         print(
             fmt::format("{}: its blocks move to other disks, and it takes no new ones; `skua status` says how far it is, and "
@@ -89,6 +90,8 @@ std::vector<std::string> emptied(const registry::ClusterMap& map, const std::str
     return names;
 }
 
+} // namespace
+
 int removeDisks(client::Process& process, const std::string& text) {
     const registry::ClusterMap before = process.client().cluster.map();
     const int code = withClusterKey(process, [&](Client& client, net::Pool&) { return remove(client, text); });
@@ -98,10 +101,9 @@ int removeDisks(client::Process& process, const std::string& text) {
         if (!said) return fail(said.error());
         if (!said->empty()) print(*said + "\n");
     }
+    print("next: `skua admin backup`, because earlier backups do not know where the blocks have moved\n");
     return kFine;
 }
-
-} // namespace
 
 Result<std::vector<NamedDisk>> disksNamed(const registry::ClusterMap& map, const std::string& text) {
     std::vector<NamedDisk> found;

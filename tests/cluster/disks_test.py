@@ -3,7 +3,7 @@
 import os, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, main, promise, run, wait_for
 
 OPTIONS = ("--set", "capacity=1G")
 
@@ -58,9 +58,10 @@ def what_is_no_empty_folder_is_not_added():
 def a_removed_disk_does_not_come_back():
     with Cluster(disks=5, shards=1, options=OPTIONS) as c:
         c.skua("put", "/f", input=b"x" * 300_000)
+        assert b"admin drain blocks-1" in c.skua("admin", "remove-server", "blocks-1", check=False).stderr
         c.skua("admin", "drain", "blocks-1")
         wait_for(lambda: "is drained" in c.status_text(), 40, "an empty disk")
-        said = c.skua("admin", "remove", "blocks-1").stdout.decode()
+        said = c.skua("admin", "remove-server", "blocks-1").stdout.decode()
         assert "`skua cluster up` does not start it again" in said, said
         healthy(c, 4)
         assert b"blocks-1" not in c.cluster("status").stdout and c.status_text().startswith("healthy") and c.status_text().count("\n") == 1
@@ -73,6 +74,24 @@ def a_removed_disk_does_not_come_back():
         c.up()
         assert b"disk 6 of blocks-5" in c.cluster("add-disk").stdout
         healthy(c, 5)
+
+
+@promise
+def a_server_with_a_dead_disk_is_drained_and_undrained():
+    with Cluster(disks=1, shards=1, options=OPTIONS) as c:
+        folder = f"{c.dir}/blocks-0/disk0"
+        c.kill("blocks-0")
+        os.rename(folder, folder + ".dead")
+        os.mkdir(folder)
+        run(c.binary("skua-blocks"), "format", "--config", f"{c.dir}/skua.conf", "--capacity", "1G", folder)
+        c.start("blocks-0")
+        wait_for(lambda: f"disks 1, 2 ({folder})" in c.skua("admin", "servers").stdout.decode(), 30, "the new disk with its folder")
+        wait_for(lambda: f"used, in {folder}\n" in c.skua("status", "-v", check=False).stdout.decode(), 30, "the folder in the status")
+        wait_for(lambda: c.skua("admin", "confirm-dead", "--disk", 1, check=False).returncode == 0, 30, "a dead disk")
+        for command, state in (("drain", "draining"), ("undrain", "up")):
+            c.skua("admin", command, "blocks-0")
+            assert [d["state"] for d in c.status()["disks"] if d["id"] == 2] == [state]
+        c.skua("put", "/f", input=b"x" * 100_000)
 
 
 main()

@@ -68,10 +68,11 @@ def another_server_takes_the_place_of_one_that_runs():
             f.write(command)
         assert c.skua("admin", "replace-server", "shard-0", "--with", "nobody", check=False).returncode == 1
         assert b"runs" in c.skua("admin", "replace-server", "shard-0", check=False).stderr
+        assert b"start a new server" in c.skua("admin", "remove-server", "shard-0", check=False).stderr
         with under_load(c):
             c.start("shard-3")
-            wait_for(lambda: any(s["name"] == "shard-3" for s in c.status()["servers"]), 20, "the new server")
-            c.skua("admin", "replace-server", "shard-0", "--with", "shard-3")
+            wait_for(lambda: any(s["name"] == "shard-3" and s["up"] for s in c.status()["servers"]), 20, "the new server")
+            assert b"shard-3 has taken over" in c.skua("admin", "remove-server", "shard-0").stdout
             settled(c)
             for g in c.status()["groups"]:
                 assert "shard-0" not in g["members"], g
