@@ -87,5 +87,6 @@ int main(int argc, char** argv) {
     const auto watch = std::make_shared<registry::Watch>(options.name, options.common);
     net::addPage({"/", "text/html; charset=utf-8", [] { return std::string(registry::kPage); }});
     net::addPage({"/overview.json", "application/json", [watch] { return watch->json(); }});
+    net::addPage({"/metrics/cluster", "text/plain; version=0.0.4; charset=utf-8", [watch] { return watch->metrics(); }});
     return raft::runHost(options, std::move(role));
 }

@@ -6,6 +6,7 @@
 #include <set>
 #include "core/base/config.h"
 #include "core/data/geometry.h"
+#include "core/net/monitor.h"
 
 namespace skua::registry {
 
@@ -221,6 +222,24 @@ std::string overviewWithoutLeader(const ClusterMap& map, u64 age_s) {
     }
     all["troubles"] = Json::array({why});
     return written(all);
+}
+
+std::string clusterMetrics(const Seen* seen) {
+    std::vector<net::Sample> samples;
+    const auto add = [&](const char* name, const char* help, u64 value) {
+        samples.push_back({name, help, {}, static_cast<double>(value)});
+    };
+    add("skua_cluster_survey_complete", "1 if all shards have counted their spans; otherwise the other values may be too low",
+        seen && seen->repair.known && seen->repair.complete);
+    if (!seen) return net::promText(samples);
+    const RepairWork& r = seen->repair;
+    add("skua_cluster_repair_spans", "Spans that miss blocks or use a draining disk, and can be repaired now", r.spans);
+    add("skua_cluster_blocked_spans", "Spans whose repair waits for a disk in another failure domain", r.blocked);
+    add("skua_cluster_unreadable_spans", "Spans that have lost more blocks than parity can replace", r.unreadable);
+    add("skua_cluster_repair_bytes_per_second", "How fast repair has written blocks recently", r.bytes_per_s);
+    add("skua_cluster_dead_disks", "Dead disks on which files still have blocks",
+        r.known ? static_cast<u64>(std::ranges::count(r.referred, 1)) : r.referred.size());
+    return net::promText(samples);
 }
 
 } // namespace skua::registry

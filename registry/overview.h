@@ -38,5 +38,7 @@ std::vector<BlockServiceId> deadDisks(const ClusterMap& map);
 std::string overview(const Seen& seen);
 // The same when the registry has no leader that answers: what was known `age_s` ago. `map`: without servers, nothing was.
 std::string overviewWithoutLeader(const ClusterMap& map, u64 age_s);
+// Metrics of the whole cluster, in the text format of Prometheus. `seen` is null if the registry has no leader that answers.
+std::string clusterMetrics(const Seen* seen);
 
 } // namespace skua::registry

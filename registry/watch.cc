@@ -135,6 +135,7 @@ std::string Watch::json() {
     const Result<Seen> seen = ask();
     const std::lock_guard lock(mutex_);
     lastAt_ = std::chrono::steady_clock::now();
+    metrics_ = clusterMetrics(seen ? &*seen : nullptr);
     if (seen) {
         mapAt_ = lastAt_;
         map_ = seen->map;
@@ -144,6 +145,12 @@ std::string Watch::json() {
             map_, static_cast<u64>(std::chrono::duration_cast<std::chrono::seconds>(lastAt_ - mapAt_).count()));
     }
     return last_;
+}
+
+std::string Watch::metrics() {
+    (void)json(); // asks the servers if the last answer is old
+    const std::lock_guard lock(mutex_);
+    return metrics_;
 }
 
 } // namespace skua::registry

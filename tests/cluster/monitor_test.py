@@ -7,6 +7,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 from harness import ROOT, Cluster, Skip, can_mount, main, promise, run, wait_for
 
 MONITORING = os.path.join(ROOT, "tools/monitoring")
+RESERVED = []
 
 
 def promtool(*args, **how):
@@ -26,9 +27,12 @@ def promtool(*args, **how):
 
 
 def free_port():
-    with socket.socket() as s:
-        s.bind(("127.0.0.1", 0))
-        return s.getsockname()[1]
+    """The port stays bound, so the kernel gives it to no other process. A server that names it can still listen there."""
+    s = socket.socket()
+    s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+    s.bind(("127.0.0.1", 0))
+    RESERVED.append(s)
+    return s.getsockname()[1]
 
 
 def watched(c, name):
@@ -51,6 +55,14 @@ def ask(address, path):
         return 0, ""
 
 
+def text_with(address, path, *parts):
+    """The first answer that has all these parts."""
+    def look():
+        text = ask(address, path)[1]
+        return all(part in text for part in parts) and text
+    return wait_for(look, 60, f"{path} with {parts}")
+
+
 @promise
 def prometheus_understands_what_servers_tell():
     with Cluster(disks=3, shards=2) as c:
@@ -59,27 +71,30 @@ def prometheus_understands_what_servers_tell():
         for name, expected in (("shard-0", 'skua_group_leading{group="shard:1"} 1'), ("blocks-0", "skua_disk_free_bytes{disk="),
                                ("registry-0", 'skua_group_up{group="registry"} 1')):
             address = watched(c, name)
-            wait_for(lambda: expected in ask(address, "/metrics")[1], 30, f"{expected} of {name}")
+            text = text_with(address, "/metrics", expected)
             assert wait_for(lambda: ask(address, "/healthz") == (200, "ok\n"), 30, f"{name} says that it is healthy")
-            text = ask(address, "/metrics")[1]
             promtool("check", "metrics", input=text)
             told += text
-        mount = ""
+        registry, mount = address, ""
         if can_mount():
             address = f"127.0.0.1:{free_port()}"
             point = c.mount("--monitor", address)
             with open(point + "/b", "wb") as f:
-                f.write(bytes(100_000))
+                f.write(b"x" * 100_000)
             with open(point + "/b", "rb") as f:
                 f.read()
             assert not os.path.exists(point + "/missing")
-            wait_for(lambda: "skua_mount_written_bytes_total 100000\n" in ask(address, "/metrics")[1], 30, "what the mount wrote")
-            mount = ask(address, "/metrics")[1]
-            assert ask(address, "/healthz") == (200, "ok\n")
-            for expected in ('skua_mount_errors_total{error="ENOENT"} ', 'skua_mount_operation_seconds_bucket{operation="write",le="+Inf"} ',
-                             "skua_mount_read_bytes_total 100000\n", "skua_mount_requests_waiting "):
-                assert expected in mount, f"{expected} is not in\n{mount}"
+            mount = text_with(address, "/metrics", "skua_mount_written_bytes_total 100000\n", "skua_mount_read_bytes_total 100000\n",
+                              'skua_mount_errors_total{error="ENOENT"} ', "skua_mount_requests_waiting ",
+                              'skua_mount_operation_seconds_bucket{operation="write",le="+Inf"} ')
+            wait_for(lambda: ask(address, "/healthz") == (200, "ok\n"), 30, "a healthy mount")
             promtool("check", "metrics", input=mount)
+        c.kill("blocks-1")
+        wait_for(lambda: c.skua("admin", "confirm-dead", "--disk", "blocks-1", check=False).returncode == 0, 30, "a dead disk")
+        text = text_with(registry, "/metrics/cluster", "\nskua_cluster_dead_disks 1\n", "\nskua_cluster_unreadable_spans 0\n",
+                         f"\nskua_cluster_blocked_spans {2 if mount else 1}\n", "\nskua_cluster_survey_complete 1\n")
+        promtool("check", "metrics", input=text)
+        told += text
         names = set(re.findall(r"^(skua_\w+)", told + mount, re.M))
         used = set()
         with open(MONITORING + "/alerts.yml", encoding="utf-8") as rules, open(MONITORING + "/dashboard.json", encoding="utf-8") as board:
@@ -95,9 +110,12 @@ def the_alert_rules_are_valid():
     promtool("check", "rules", MONITORING + "/alerts.yml")
 
 
-def overview(address):
-    status, text = ask(address, "/overview.json")
-    return json.loads(text) if status == 200 else {}
+def overview_when(address, condition, what):
+    """The first overview that meets the condition. A busy server may fail to answer."""
+    def look():
+        status, text = ask(address, "/overview.json")
+        return status == 200 and condition(now := json.loads(text)) and now
+    return wait_for(look, 60, what)
 
 
 def in_chromium(scratch, address, *what):
@@ -123,12 +141,11 @@ def the_web_page_shows_names_as_text():
             f.write(command.replace("\nblocks-2\n", "\n<b>x</b>\n"))
         c.start("blocks-2")
         address = watched(c, "registry-0")
-        wait_for(lambda: overview(address).get("health") == "healthy", 60, "a healthy cluster")
-        now = overview(address)
-        assert "<b>x</b>" in [d["server"] for d in now["disks"]], now
-        assert len(now["disks"]) == 3 and all("written_bytes" in d for d in now["disks"]), now
-        page = in_chromium(c.scratch, address, "--dump-dom")
-        assert ">Healthy</h1>" in page, page
+        complete = lambda now: (now["health"] == "healthy" and any(d["server"] == "<b>x</b>" for d in now["disks"])
+                                and all("written_bytes" in d for d in now["disks"]))
+        assert len(overview_when(address, complete, "a healthy cluster with the new name")["disks"]) == 3
+        healthy = lambda page: ">Healthy</h1>" in page and page
+        page = wait_for(lambda: healthy(in_chromium(c.scratch, address, "--dump-dom")), 60, "the page of a healthy cluster")
         assert "&lt;b&gt;x&lt;/b&gt;" in page and "<b>" not in page.replace("<body>", ""), page
         assert "3 of 3" in page, page
 
@@ -139,15 +156,15 @@ def each_registry_server_has_the_page_and_says_when_nobody_leads():
         registry = next(g for g in c.status()["groups"] if g["kind"] == "registry")
         follower = next(m for m in registry["members"] if m != registry["leader"])
         address = watched(c, follower)
-        wait_for(lambda: overview(address).get("health") == "healthy", 60, "a healthy cluster")
+        overview_when(address, lambda now: now["health"] == "healthy", "a healthy cluster")
         c.kill("blocks-1")
-        wait_for(lambda: any("blocks-1" in t for t in overview(address)["troubles"]), 30, "the server that is away")
-        assert overview(address)["health"] == "degraded", overview(address)
+        overview_when(address, lambda now: now["health"] == "degraded" and any("blocks-1" in t for t in now["troubles"]), "the server that is away")
         for name in registry["members"]:
             if name != follower:
                 c.kill(name)
-        wait_for(lambda: "no leader" in overview(address)["troubles"][0], 30, "that the registry has no leader")
-        assert "disks" not in overview(address) and overview(address)["health"] == "not healthy"
+        now = overview_when(address, lambda now: "disks" not in now, "a registry without a leader")
+        assert "no leader" in now["troubles"][0] and now["health"] == "not healthy", now
+        text_with(address, "/metrics/cluster", "\nskua_cluster_survey_complete 0\n")
 
 
 main()

@@ -37,6 +37,36 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk {{ $labels.folder }} of {{ $labels.instance }} reports errors"
+      - alert: SkuaFilesUnreadable
+        expr: max(skua_cluster_unreadable_spans) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} parts of files cannot be read: start the missing disks"
+      - alert: SkuaDiskDead
+        expr: max(skua_cluster_dead_disks) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Files have blocks on {{ $value }} dead disks"
+      - alert: SkuaRepairBlocked
+        expr: max(skua_cluster_blocked_spans) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The repair of {{ $value }} parts of files needs a disk in another failure domain"
+      - alert: SkuaRepairStalled
+        expr: max(skua_cluster_repair_spans) > 0 and max(skua_cluster_repair_bytes_per_second) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} parts of files need repair, and repair makes no progress"
+      - alert: SkuaRepairUnknown
+        expr: absent(skua_cluster_survey_complete == 1)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "It is unknown whether files miss blocks: a group does not answer, or /metrics/cluster is not scraped"
       - alert: SkuaSpaceLow
         expr: sum(skua_disk_free_bytes) / sum(skua_disk_capacity_bytes) < 0.1
         for: 15m
