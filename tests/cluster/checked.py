@@ -75,7 +75,7 @@ class Worker(threading.Thread):
         old = self.known.get(name, {None})
         what = self.rng.random()
         if what < 0.6:
-            data = self.rng.randbytes(self.rng.choice([10, 4096, 5000, 200_000, 1_500_000]))
+            data = self.rng.randbytes(self.rng.choice([10, 4096, 70_000, 200_000, 1_500_000]))
             fine = self.timed("put", f"{self.dir}/{name}", input=data)
             self.known[name] = {data} if fine else old | {data}
         elif what < 0.8:
@@ -125,7 +125,7 @@ class Editor(Worker):
         what, started = self.rng.random(), time.monotonic()
         try:
             if old is None:
-                new = self.rng.randbytes(self.rng.choice([5000, 300_000, 3_000_000]))
+                new = self.rng.randbytes(self.rng.choice([5000, 70_000, 300_000, 3_000_000]))
                 store(path, 0, new)
             elif what < 0.1:
                 new = None

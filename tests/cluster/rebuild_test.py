@@ -37,7 +37,7 @@ def a_lost_registry_is_rebuilt_and_the_cluster_goes_on_with_all_its_files():
         before = numbers(c)
         c.skua("mkdir", "/d")
         for i in range(10):
-            c.skua("put", f"/d/{i}", input=b"%d" % i * 9000)
+            c.skua("put", f"/d/{i}", input=b"%d" % i * 100_000)
         lose_registry(c)
         said = c.skua("admin", "rebuild-registry", timeout=60).stdout.decode()
         assert "/map: 15 servers, 6 disks, 4 groups" in said, said
@@ -45,13 +45,13 @@ def a_lost_registry_is_rebuilt_and_the_cluster_goes_on_with_all_its_files():
         settled(c)
         assert numbers(c) == before
         for i in range(10):
-            assert c.skua("cat", f"/d/{i}").stdout == b"%d" % i * 9000
-        c.skua("put", "/new", input=b"new" * 9000)
+            assert c.skua("cat", f"/d/{i}").stdout == b"%d" % i * 100_000
+        c.skua("put", "/new", input=b"new" * 100_000)
         assert c.skua("admin", "fsck").stdout == b"no problems found\n"
         # What it gives out from now on is new, and it survives as before.
         c.kill("registry-0")
         c.skua("policy", "set", "/", "retention=1d", timeout=60)
-        assert c.skua("cat", "/new").stdout == b"new" * 9000
+        assert c.skua("cat", "/new").stdout == b"new" * 100_000
 
 
 @promise
@@ -59,7 +59,7 @@ def a_new_registry_that_was_made_by_mistake_changes_nothing_and_is_replaced():
     with Cluster(disks=3, shards=2, replicas=3) as c:
         settled(c)
         before = numbers(c)
-        c.skua("put", "/f", input=b"f" * 9000)
+        c.skua("put", "/f", input=b"f" * 100_000)
         lose_registry(c)
         for name in REGISTRIES:
             c.start(name)
@@ -71,7 +71,7 @@ def a_new_registry_that_was_made_by_mistake_changes_nothing_and_is_replaced():
         c.skua("admin", "rebuild-registry", timeout=60)
         settled(c)
         assert numbers(c) == before
-        assert c.skua("cat", "/f").stdout == b"f" * 9000
+        assert c.skua("cat", "/f").stdout == b"f" * 100_000
         assert c.skua("admin", "fsck").stdout == b"no problems found\n"
 
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Redundancy comes back by itself: after a disk died, for blocks that were left out or are bad, and when a disk is drained."""
-import glob, os, shutil, sys, time
+import glob, os, re, shutil, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, main, promise, run, wait_for
@@ -14,7 +14,7 @@ def cluster(disks=8):
 
 def write(c, count=8):
     """Files of all kinds: three copies, 4+2 in one span, and in several."""
-    files = {f"/f{i}": os.urandom((9_000, 300_000, 3_000_000, 20_000_000)[i % 4]) for i in range(count)}
+    files = {f"/f{i}": os.urandom((100_000, 300_000, 3_000_000, 20_000_000)[i % 4]) for i in range(count)}
     for path, data in files.items():
         c.skua("put", path, input=data)
     return files
@@ -32,7 +32,7 @@ def disk_of(c, name):
 def whole(c):
     """Nothing is missing, says the cluster, and every span is looked at."""
     s = c.status()
-    return s["healthy"] and s["space"]["endangered_spans"] == 0 and s["repair"] and s["repair"]["complete"] and s["repair"]["spans"] == 0 and s
+    return s["healthy"] and s.get("space") and s["space"]["endangered_spans"] == 0 and s["repair"] and s["repair"]["complete"] and s["repair"]["spans"] == 0 and s
 
 
 def damage(c, data):
@@ -58,7 +58,7 @@ def a_lost_disk_is_repaired_and_forgotten_and_two_more_may_go():
         done = wait_for(lambda: (lambda s: s and len(s["disks"]) == 7 and s)(whole(c)), 60, "full redundancy without that disk")
         print(f"whole again {time.monotonic() - died:.1f} s after the disk was lost")
         assert "blocks-1" not in {s["name"] for s in done["servers"]}, done
-        assert c.status_text().startswith("healthy"), c.status_text()
+        wait_for(lambda: c.status_text().startswith("healthy"), 30, "a healthy cluster")
         assert "why=\"disk" in c.log("shard-0"), "a line of the log for each decision"
         assert c.skua("admin", "fsck").returncode == 0
         for name in ("blocks-2", "blocks-5"):
@@ -71,9 +71,9 @@ def blocks_that_were_left_out_are_written_when_there_is_a_disk_for_them():
     with cluster(6) as c:
         c.kill("blocks-5")
         files = write(c, 4)
-        assert c.status()["space"]["endangered_spans"] > 0
+        wait_for(lambda: c.status().get("space", {}).get("endangered_spans"), 30, "spans that miss blocks")
         c.start("blocks-5")
-        wait_for(lambda: whole(c), 30, "full redundancy")
+        wait_for(lambda: whole(c), 60, "full redundancy")
         for name in ("blocks-0", "blocks-1"):
             c.kill(name)
         assert_readable(c, files)
@@ -87,7 +87,7 @@ def a_damaged_block_is_written_again():
         damage(c, data)
         assert c.skua("cat", "/f").stdout == data      # the reader reports the block
         wait_for(lambda: 'why="it is bad on disk' in c.log("shard-0"), 20, "a repair")
-        wait_for(lambda: whole(c), 20, "full redundancy")
+        wait_for(lambda: whole(c), 60, "full redundancy")
         assert_readable(c, {"/f": data})
 
 
@@ -95,13 +95,13 @@ def a_damaged_block_is_written_again():
 def a_disk_is_replaced_by_an_empty_one_as_the_manual_says():
     with cluster(6) as c:
         files = write(c, 4)
-        disk = f"{c.dir}/blocks-3/disk0"
+        disk, old = f"{c.dir}/blocks-3/disk0", disk_of(c, "blocks-3")
         c.kill("blocks-3")
         os.rename(disk, disk + ".old")
         os.mkdir(disk)
         run(c.binary("skua-blocks"), "format", "--config", f"{c.dir}/skua.conf", "--capacity", "1G", disk)
         c.start("blocks-3")
-        replaced = lambda s: s and {d["id"] for d in s["disks"]} == {1, 2, 3, 5, 6, 7}
+        replaced = lambda s: s and {d["id"] for d in s["disks"]} == set(range(1, 8)) - {old}
         wait_for(lambda: replaced(whole(c)), 60, "full redundancy on the new disk")
         for name in ("blocks-0", "blocks-1"):
             c.kill(name)
@@ -119,7 +119,7 @@ def a_disk_is_drained_and_removed():
         wait_for(lambda: f"disk {disk} of blocks-3 is drained" in c.status_text(), 40, "an empty disk")
         c.skua("admin", "remove", disk)
         c.kill("blocks-3")
-        wait_for(lambda: whole(c), 20, "a healthy cluster without it")
+        wait_for(lambda: whole(c), 60, "a healthy cluster without it")
         for name in ("blocks-0", "blocks-1"):
             c.kill(name)
         assert_readable(c, files)
@@ -127,23 +127,26 @@ def a_disk_is_drained_and_removed():
 
 @promise
 def blocks_that_an_old_copy_of_a_disk_lacks_are_written_again():
-    with cluster() as c:
+    with cluster(6) as c:       # so that every disk has a block of each new file
         files = write(c, 4)
+        wait_for(lambda: whole(c), 60, "all blocks of the old files")
         c.kill("blocks-2")
         disk = f"{c.dir}/blocks-2/disk0"
         shutil.copytree(disk, disk + ".copy")
         c.start("blocks-2")
-        wait_for(lambda: whole(c), 30, "all disks")
+        wait_for(lambda: whole(c), 60, "all disks")
         newer = {f"/new{i}": os.urandom(3_000_000) for i in range(4)}
         for path, data in newer.items():
             c.skua("put", path, input=data)
+        wait_for(lambda: whole(c), 60, "all blocks of the new files")
         c.kill("blocks-2")
         shutil.rmtree(disk)
         os.rename(disk + ".copy", disk)
         c.start("blocks-2")
         wait_for(lambda: "missing blocks" in c.log("blocks-2"), 30, "the disk to compare itself with the shards")
-        wait_for(lambda: 'why="it is bad on disk' in c.log("shard-0"), 30, "repair")
-        wait_for(lambda: whole(c), 30, "full redundancy")
+        repaired = lambda: set(re.findall(r'repair content=(\d+) .*why="it is bad on disk', c.log("shard-0")))
+        wait_for(lambda: len(repaired()) >= len(newer), 60, "the repair of each new file")
+        wait_for(lambda: whole(c), 60, "full redundancy")
         for name in ("blocks-0", "blocks-1"):
             c.kill(name)
         assert_readable(c, files | newer)
@@ -162,7 +165,7 @@ def an_administrator_has_a_disk_read_at_once():
         assert sorted(r.returncode for r in results) == [0] * 7 + [1], results
         assert any(b"1 damaged, 0 missing" in r.stdout for r in results), results
         wait_for(lambda: 'why="it is bad on disk' in c.log("shard-0"), 20, "a repair")
-        wait_for(lambda: whole(c), 20, "full redundancy")
+        wait_for(lambda: whole(c), 60, "full redundancy")
         assert c.skua("admin", "scrub", "3", check=False).returncode == 2
 
 

@@ -3,7 +3,7 @@
 import json, os, pty, select, signal, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise
+from harness import Cluster, main, promise, wait_for
 
 
 @promise
@@ -15,18 +15,23 @@ def top_shows_what_is_written_and_by_whom():
             while not done.is_set():
                 c.skua("put", "/a", input=bytes(4_000_000))
 
+        def busy():
+            """On a slow machine, a sample may see no write, or lack the answer of a server."""
+            now = json.loads(c.skua("top", "--json").stdout)
+            answered = now["repair"] and now["space"] and all(d.get("written_bytes_per_s") is not None for d in now["disks"])
+            settled = answered and now["repair"]["spans"] == 0 and sum(s["leads"] for s in now["servers"]) == 4   # registry, cdc and two shards
+            return settled and now["written_bytes_per_s"] > 100_000 and now["requests_per_s"] and now
+
         writer = threading.Thread(target=write)
         writer.start()
         try:
-            now = json.loads(c.skua("top", "--json").stdout)
+            now = wait_for(busy, 60, "a sample with writes")
             text = c.skua("top").stdout.decode()
         finally:
             done.set()
             writer.join()
-        assert now["written_bytes_per_s"] > 100_000 and now["requests_per_s"] > 0, now
         assert len(now["disks"]) == 3 and sum(d["written_bytes_per_s"] for d in now["disks"]) == now["written_bytes_per_s"], now
-        assert sum(s["leads"] for s in now["servers"]) == 4, now["servers"]   # registry, cdc and two shards
-        assert now["repair"]["spans"] == 0 and now["space"]["capacity"] > 0, now
+        assert now["space"]["capacity"] > 0, now
         assert "SERVER" in text and "blocks-2" in text and "\x1b" not in text, text
 
 

@@ -248,6 +248,54 @@ TEST(Repairs, ADrainedDiskIsEmptiedAfterWhatIsEndangered) {
     EXPECT_EQ(w.progress({{1}}).referred, std::vector<u8>{0});
 }
 
+TEST(Repairs, TwoDisksOfOneSpanAreDrainedAtOnce) {
+    World w;
+    auto ids = w.reserve(), repair = w.reserve(0, true);
+    w.file(ids, "a", {4'096}); // 1, 2, 3
+    for (u32 disk : {1, 2}) w.set(disk, kDraining);
+    w.lead();
+    EXPECT_TRUE(w.take(2).empty()) << "one draining disk takes nothing from the other";
+    for (u32 disk : {4, 5}) {
+        EXPECT_TRUE(w.finish(repair, w.take(disk).at(0)));
+        EXPECT_TRUE(w.take(disk).empty()) << "it has a block of the span now";
+    }
+    EXPECT_EQ(w.progress({{1}, {2}, {3}, {4}, {5}}).referred, (std::vector<u8>{0, 0, 1, 1, 1}));
+    EXPECT_EQ(w.problems(), "");
+}
+
+TEST(Repairs, AFileThatIsUndeletedDuringRepairGetsAllItsBlocks) {
+    World w;
+    auto ids = w.reserve(), repair = w.reserve(0, true);
+    w.file(ids, "a", {4'096, 4'096});
+    ASSERT_TRUE(w.write(Unlink{kRoot, "a", {}, false}));
+    w.set(2, kDead);
+    w.lead();
+    const auto given = w.take(4);
+    EXPECT_TRUE(w.finish(repair, given.at(0)));
+    const Wall until = w.read(ListPast{kRoot, "", {}, 16})->entries.at(0).until;
+    ASSERT_TRUE(w.write(Undelete{kRoot, "a", until, "a"}));
+    EXPECT_TRUE(w.finish(repair, given.at(1)));
+    EXPECT_EQ(w.progress({{2}, {4}}).referred, (std::vector<u8>{0, 1}));
+    EXPECT_EQ(w.problems(), "");
+}
+
+TEST(Repairs, AnotherDiskTakesOverWhenTheRebuildingServerDies) {
+    World w;
+    auto ids = w.reserve(), repair = w.reserve(0, true);
+    w.file(ids, "a", {4'096, 4'096});
+    w.set(2, kDead);
+    w.lead();
+    const auto given = w.take(4);
+    EXPECT_TRUE(w.finish(repair, given.at(0)));
+    w.set(4, kDead);
+    w.pass(kTaskNs);
+    w.lead();
+    EXPECT_EQ(w.finish(repair, given.at(1)).code(), Code::Stale) << "its last request arrives late";
+    for (const Repair& r : w.take(5)) EXPECT_TRUE(w.finish(repair, r));
+    EXPECT_EQ(w.progress({{2}, {4}, {5}}).referred, (std::vector<u8>{0, 0, 1}));
+    EXPECT_EQ(w.problems(), "");
+}
+
 TEST(Repairs, WhatHasTooFewBlocksLeftIsCountedAndNotTried) {
     World w;
     auto ids = w.reserve();
