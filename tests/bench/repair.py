@@ -181,11 +181,12 @@ def bench_rows(record, quick):
     run("make", f"O={o}", f"{o}/tests/repair_measure", cwd=ROOT, timeout=1800)
     files = 20_000 if quick else 1_000_000 // SHARDS
     said = json.loads(run(f"{BUILD}/tests/repair_measure", str(files), timeout=1800).stdout)
-    what, sweep, memory = f"{files * SHARDS} files in {SHARDS} shards", said["fate_s"] * SHARDS, said["search_mib"] * SHARDS
-    record(f"sweep of a disk with {what}, nothing to erase", sweep, "s", "<= 60", sweep <= 60, "processor time of all shards")
-    record(f"a disk with {what} dies: until the leaders know all", said["search_s"], "s", "<= 30", said["search_s"] <= 30 and said["found"] == files,
-           f"each computes {said['search_busy_s']:.1f} s, {said['longest_call_ms']:.0f} ms at a time")
-    record("the same, more memory", memory, "MiB", "<= 200", memory <= 200)
+    sweep, memory = said["fate_s"] * SHARDS, said["search_mib"] * SHARDS
+    record(f"sweep of {files * SHARDS:,} blocks, nothing to erase (extrapolated)", sweep, "s", "<= 60", sweep <= 60,
+           f"{SHARDS} x the processor time of one shard with {files:,} files; no network or block server")
+    record(f"a disk dies: until one shard with {files:,} files knows all the work", said["search_s"], "s", "<= 30", said["search_s"] <= 30 and said["found"] == files,
+           f"one process, pauses are counted but not waited for; it computes {said['search_busy_s']:.1f} s, {said['longest_call_ms']:.0f} ms at a time")
+    record(f"the same, more memory for {SHARDS} such shards (extrapolated)", memory, "MiB", "<= 200", memory <= 200, f"{SHARDS} x one shard")
 
 
 def bench(record, raw_disk, quick):
