@@ -115,8 +115,8 @@ int main() {
 Made from the declarations (`make protocol`), and checked to be current by `make test`. Do not edit.
 
 Integers are little-endian; `string` has a u16 length, `Bytes` and `[]` a u32 one; `?` is a byte 0 or 1 before the value; a message's tag
-is one byte before its fields (`core/wire/codec.h:encode`). What a later level added (`core/base/version.h`) has forms of its own, which
-`core/wire/codec.h` draws. Frames, the handshake and their limits: `core/net/frame.h`, `core/net/handshake.h`.
+is one byte before its fields (`core/wire/codec.h:encode`). Fields that a later level added (`core/base/version.h`) are encoded differently;
+`core/wire/codec.h` shows how. Frames, the handshake and their limits: `core/net/frame.h`, `core/net/handshake.h`.
 A request to a replicated service travels in a GroupRequest, its answer in a GroupReply:
 
 )");
@@ -124,9 +124,9 @@ A request to a replicated service travels in a GroupRequest, its answer in a Gro
         "| | fields |\n|---|---|\n| GroupRequest | %s |\n| GroupReply | %s |\n| RetryAfter | %s; the body of a GroupReply that "
         "says Busy |\n",
         fieldsOf<net::GroupRequest>().c_str(), fieldsOf<net::GroupReply>().c_str(), fieldsOf<net::RetryAfter>().c_str());
-    Rows<raft::HostRequest>::print("Between hosts", "`raft/messages.h`. Only proven servers.");
+    Rows<raft::HostRequest>::print("Between hosts", "`raft/messages.h`. The sender must have the cluster key.");
     Rows<backup::Request>::print("Backup and restore",
-                                 "`core/data/backup.h`. Every group answers these, only to proven servers.");
+                                 "`core/data/backup.h`. Every group answers these if the sender has the cluster key.");
     Rows<registry::Request>::print("Registry", "`registry/messages.h`. Tags from 32 on are the leader's own log entries.");
     Rows<shard::Request>::print(
         "Shard", "`shard/messages.h`. Tags below 64 are reads; 96 and 97 come from servers only; from 112 on the leader's own.");
