@@ -68,6 +68,8 @@ void Client::stop() {
     cluster.stop();
     metadata.reservations().stop();
     metadata.locks().stop();
+    metadata.leases().stop();
+    metadata.watches().stop();
     // What goes on by itself, for nobody, ends: its calls get nowhere from here on.
     metadata.caller().end();
     services.end();
@@ -76,6 +78,8 @@ void Client::stop() {
 Task<> Client::stopped() {
     (void)co_await metadata.reservations().stopped();
     (void)co_await metadata.locks().stopped();
+    (void)co_await metadata.leases().stopped();
+    (void)co_await metadata.watches().stopped();
     (void)co_await metadata.spread().stopped();
     (void)co_await cluster.stopped();
     (void)co_await services.background().all();

@@ -80,6 +80,7 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
             s.session = reply->session;
             s.heard = std::max(s.heard, asked);
         }
+        if (!releases && !hold(inode)) continue; // the answer came so late that another client may have the lock by now
         co_return std::optional<Attributes>(reply->attributes);
     }
 }

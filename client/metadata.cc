@@ -13,6 +13,8 @@ Metadata::Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, Cl
       cluster_(cluster),
       caller_(clock, transport, cluster, client, random, limits),
       reservations_(clock, caller_),
+      watches_(clock, caller_, [this](InodeId dir) { leases_.recalled(dir); }),
+      leases_(clock, caller_, watches_, reservations_),
       locks_(clock, caller_),
       spread_(clock, cluster, caller_) {}
 
@@ -20,8 +22,9 @@ Metadata::Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, Cl
 
 Task<Result<Entry>> Metadata::lookup(InodeId dir, std::string name) {
     CO_TRY_OK(checkName(name));
+    const Watches::Asking asking(watches_, dir.shard()); // until the attributes are there, too
     shard::Lookup request{dir, name};
-    CO_TRY(auto reply, co_await caller_.query(groupOf(dir.shard()), request));
+    CO_TRY(auto reply, co_await leases_.query(groupOf(dir.shard()), request));
     Entry entry;
     entry.inode = reply.inode;
     entry.edge = reply.edge;
@@ -36,7 +39,7 @@ Task<Result<Entry>> Metadata::lookup(InodeId dir, std::string name) {
 Task<Result<Attributes>> Metadata::getAttr(InodeId inode) {
     shard::GetAttr request;
     request.inodes.push_back(inode);
-    CO_TRY(auto reply, co_await caller_.query(groupOf(inode.shard()), request));
+    CO_TRY(auto reply, co_await leases_.query(groupOf(inode.shard()), request));
     if (reply.attributes.size() != 1 || !reply.attributes[0]) co_return Error(Code::NotFound, "this inode is gone");
     co_return *reply.attributes[0];
 }
@@ -49,7 +52,7 @@ Task<> Metadata::getAttrsOf(ShardId shard, std::vector<InodeId> inodes, std::vec
         shard::GetAttr request;
         request.inodes.assign(inodes.begin() + static_cast<std::ptrdiff_t>(from),
                               inodes.begin() + static_cast<std::ptrdiff_t>(to));
-        auto reply = co_await caller_.query(groupOf(shard), request);
+        auto reply = co_await leases_.query(groupOf(shard), request);
         if (!reply) {
             error = reply.error();
             co_return Ok{};
@@ -78,7 +81,7 @@ Task<Result<std::vector<std::optional<Attributes>>>> Metadata::getAttrs(std::vec
 
 Task<Result<shard::ReadDir::Reply>> Metadata::readDir(InodeId dir, u64 cookie, u32 limit, bool attributes) {
     shard::ReadDir request{dir, cookie, limit};
-    CO_TRY(auto reply, co_await caller_.query(groupOf(dir.shard()), request));
+    CO_TRY(auto reply, co_await leases_.query(groupOf(dir.shard()), request));
     if (!attributes) co_return reply;
     std::vector<InodeId> elsewhere;
     std::vector<std::size_t> places;
@@ -95,38 +98,38 @@ Task<Result<shard::ReadDir::Reply>> Metadata::readDir(InodeId dir, u64 cookie, u
 
 Task<Result<shard::Open::Reply>> Metadata::open(InodeId inode) {
     shard::Open request{inode};
-    auto reply = co_await caller_.query(groupOf(inode.shard()), request);
+    auto reply = co_await leases_.query(groupOf(inode.shard()), request);
     co_return reply;
 }
 
 Task<Result<shard::Spans::Reply>> Metadata::spans(ContentId content, Generation generation, u64 from, u32 limit) {
     shard::Spans request{content, generation, from, limit};
-    auto reply = co_await caller_.query(groupOf(content.shard()), request);
+    auto reply = co_await leases_.query(groupOf(content.shard()), request);
     co_return reply;
 }
 
 Task<Result<std::string>> Metadata::readLink(InodeId inode) {
     shard::ReadLink request{inode};
-    CO_TRY(auto reply, co_await caller_.query(groupOf(inode.shard()), request));
+    CO_TRY(auto reply, co_await leases_.query(groupOf(inode.shard()), request));
     co_return reply.target;
 }
 
 Task<Result<std::string>> Metadata::getXattr(InodeId inode, std::string name) {
     if (name.empty() || name.size() > kMaxXattrName) co_return Error(Code::Invalid, "a name of an attribute has 1 to 255 bytes");
     shard::GetXattr request{inode, name};
-    CO_TRY(auto reply, co_await caller_.query(groupOf(inode.shard()), request));
+    CO_TRY(auto reply, co_await leases_.query(groupOf(inode.shard()), request));
     co_return reply.value.value;
 }
 
 Task<Result<std::vector<std::string>>> Metadata::listXattr(InodeId inode) {
     shard::ListXattr request{inode};
-    CO_TRY(auto reply, co_await caller_.query(groupOf(inode.shard()), request));
+    CO_TRY(auto reply, co_await leases_.query(groupOf(inode.shard()), request));
     co_return reply.names;
 }
 
 Task<Result<InodeId>> Metadata::getParent(InodeId dir) {
     shard::GetParent request{dir};
-    CO_TRY(auto reply, co_await caller_.query(groupOf(dir.shard()), request));
+    CO_TRY(auto reply, co_await leases_.query(groupOf(dir.shard()), request));
     co_return reply.parent;
 }
 
@@ -160,7 +163,7 @@ Task<Result<shard::Usage::Reply>> Metadata::usage() {
 
 Task<Result<Attributes>> Metadata::setAttr(shard::SetAttr request) {
     const GroupId group = groupOf(request.inode.shard());
-    CO_TRY(auto reply, co_await caller_.mutate(group, std::move(request)));
+    CO_TRY(auto reply, co_await leases_.mutate(group, std::move(request)));
     co_return reply.attributes;
 }
 
@@ -172,14 +175,14 @@ Task<Result<>> Metadata::setXattr(InodeId inode, std::string name, std::string v
     request.xattr.name = std::move(name);
     request.xattr.value.value = std::move(value);
     request.xattr_mode = mode;
-    CO_TRY_OK(co_await caller_.mutate(groupOf(inode.shard()), request));
+    CO_TRY_OK(co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return Ok{};
 }
 
 Task<Result<>> Metadata::removeXattr(InodeId inode, std::string name) {
     if (name.empty() || name.size() > kMaxXattrName) co_return Error(Code::Invalid, "a name of an attribute has 1 to 255 bytes");
     shard::RemoveXattr request{inode, name};
-    CO_TRY_OK(co_await caller_.mutate(groupOf(inode.shard()), request));
+    CO_TRY_OK(co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return Ok{};
 }
 
@@ -198,25 +201,25 @@ ContentId contentOf(const R& request) {
 } // namespace
 
 template <class R>
-Task<Result<typename R::Reply>> Metadata::commit(GroupId group, R request) {
+Task<Result<typename R::Reply>> Metadata::commit(GroupId group, R request, Commit when) {
     constexpr int kMends = 4; // a disk that moves so often while one file is written has other troubles
     for (int attempt = 0;; attempt++) {
         const bool last = spansOf(request).empty() || !mend_ || attempt == kMends;
         if (last) {
-            auto reply = co_await caller_.mutate(group, std::move(request));
+            auto reply = co_await leases_.mutate(group, std::move(request), when);
             co_return reply;
         }
         R copy = request;
-        auto reply = co_await caller_.mutate(group, std::move(copy));
+        auto reply = co_await leases_.mutate(group, std::move(copy));
         if (reply.code() != Code::Stale) co_return reply;
         CO_TRY_OK(co_await mend_(request.reservation, contentOf(request), spansOf(request)));
     }
 }
 
-Task<Result<shard::CommitFile::Reply>> Metadata::commitFile(shard::CommitFile request) {
+Task<Result<shard::CommitFile::Reply>> Metadata::commitFile(shard::CommitFile request, Commit when) {
     CO_TRY_OK(checkName(request.name));
     const GroupId group = groupOf(request.dir.shard());
-    auto reply = co_await commit(group, std::move(request));
+    auto reply = co_await commit(group, std::move(request), when);
     co_return reply;
 }
 
@@ -242,7 +245,7 @@ Task<Result<u64>> Metadata::stageSpans(shard::StageSpans request) {
 
 Task<Result<>> Metadata::abandonBlocks(shard::AbandonBlocks request) {
     const GroupId group = groupOf(request.content.shard());
-    CO_TRY_OK(co_await caller_.mutate(group, std::move(request)));
+    CO_TRY_OK(co_await leases_.mutate(group, std::move(request)));
     co_return Ok{};
 }
 
@@ -250,7 +253,7 @@ Task<Result<>> Metadata::hold(InodeId inode, bool release) {
     shard::Hold request;
     request.inodes.push_back(inode);
     request.release = release;
-    CO_TRY_OK(co_await caller_.mutate(groupOf(inode.shard()), request));
+    CO_TRY_OK(co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return Ok{};
 }
 
@@ -258,7 +261,7 @@ Task<Result<>> Metadata::reportBad(BlockServiceId service, BlockId block) {
     shard::ReportBad request;
     request.service = service;
     request.blocks.push_back(block);
-    CO_TRY_OK(co_await caller_.mutate(groupOf(block.content.shard()), request));
+    CO_TRY_OK(co_await leases_.mutate(groupOf(block.content.shard()), request));
     co_return Ok{};
 }
 
@@ -266,18 +269,17 @@ Task<Result<>> Metadata::reportBad(BlockServiceId service, BlockId block) {
 
 Task<Result<shard::GetPolicy::Reply>> Metadata::getPolicy(InodeId dir) {
     shard::GetPolicy request{dir};
-    auto reply = co_await caller_.query(groupOf(dir.shard()), request);
+    auto reply = co_await leases_.query(groupOf(dir.shard()), request);
     co_return reply;
 }
 
 Task<Result<Policy>> Metadata::policyOf(InodeId dir) {
     constexpr u64 kRemember = 10 * kSecond;
-    constexpr std::size_t kMost = 4096;
     if (auto known = policies_.find(dir.value);
         known != policies_.end() && clock_.now().value - known->second.at.value < kRemember)
         co_return known->second.policy;
     CO_TRY(auto reply, co_await getPolicy(dir));
-    if (policies_.size() >= kMost) policies_.clear();
+    if (policies_.size() >= kMostPolicies) policies_.clear();
     Policy policy = geometry::inherit(reply.resolved, cluster_.defaultPolicy());
     policies_[dir.value] = Remembered{policy, clock_.now()};
     co_return policy;
@@ -302,7 +304,7 @@ Task<Result<u64>> Metadata::setPolicy(InodeId dir, Policy own) {
     request.own = own;
     request.resolved = geometry::inherit(own, parent);
     const Policy resolved = request.resolved;
-    CO_TRY_OK(co_await caller_.mutate(groupOf(dir.shard()), request));
+    CO_TRY_OK(co_await leases_.mutate(groupOf(dir.shard()), request));
     policies_.clear();
     u64 changed = 1;
     CO_TRY_OK(co_await walkPolicy(dir, resolved, changed, 0));
@@ -327,7 +329,7 @@ Task<Result<>> Metadata::walkPolicy(InodeId dir, Policy parent, u64& changed, u3
                 shard::SetPolicy request;
                 request.dir = entry.inode;
                 request.resolved = resolved;
-                auto set = co_await caller_.mutate(groupOf(entry.inode.shard()), request);
+                auto set = co_await leases_.mutate(groupOf(entry.inode.shard()), request);
                 if (!set && set.code() != Code::NotFound) co_return set.error();
                 changed++;
             }

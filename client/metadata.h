@@ -14,6 +14,7 @@
 #include "cdc/messages.h"
 #include "client/cluster.h"
 #include "client/file_locks.h"
+#include "client/leases.h"
 #include "client/reservations.h"
 #include "client/spread.h"
 #include "shard/messages.h"
@@ -49,6 +50,8 @@ public:
     Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, ClientId client, Random random, net::CallerLimits limits);
     net::GroupCaller& caller() { return caller_; }
     Reservations& reservations() { return reservations_; }
+    Watches& watches() { return watches_; }
+    Leases& leases() { return leases_; }
     FileLocks& locks() { return locks_; }
     Spread& spread() { return spread_; }
 
@@ -86,7 +89,7 @@ public:
     Task<Result<Attributes>> setAttr(shard::SetAttr request);
     Task<Result<>> setXattr(InodeId inode, std::string name, std::string value, shard::XattrMode mode);
     Task<Result<>> removeXattr(InodeId inode, std::string name);
-    Task<Result<shard::CommitFile::Reply>> commitFile(shard::CommitFile request);
+    Task<Result<shard::CommitFile::Reply>> commitFile(shard::CommitFile request, Commit when = Commit::kNow);
     Task<Result<Attributes>> setContent(shard::SetContent request);
     Task<Result<Attributes>> editContent(shard::EditContent request);
     Task<Result<u64>> stageSpans(shard::StageSpans request);
@@ -126,8 +129,9 @@ private:
     Task<> usageOf(ShardId shard, shard::Usage::Reply& sum, Error& error);
 
     template <class R>
-    Task<Result<typename R::Reply>> commit(GroupId group, R request);
+    Task<Result<typename R::Reply>> commit(GroupId group, R request, Commit when = Commit::kNow);
 
+    static constexpr std::size_t kMostPolicies = 4096;
     struct Remembered {
         Policy policy;
         Monotonic at;
@@ -136,6 +140,8 @@ private:
     Cluster& cluster_;
     net::GroupCaller caller_;
     Reservations reservations_;
+    Watches watches_;
+    Leases leases_;
     FileLocks locks_;
     Mend mend_;
     std::map<u64, Remembered> policies_;

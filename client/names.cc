@@ -7,7 +7,7 @@ namespace skua::client {
 
 Task<Result<>> Metadata::checkNamed(InodeId dir, std::string name, InodeId inode) {
     shard::Lookup request{dir, name};
-    auto there = co_await caller_.query(groupOf(dir.shard()), request);
+    auto there = co_await leases_.query(groupOf(dir.shard()), request);
     if (there ? there->inode != inode : there.code() == Code::NotFound)
         co_return Error(Code::Stale, "the name " + name.substr(0, 120) + " no longer refers to this file");
     if (!there) co_return there.error();
@@ -22,7 +22,7 @@ Task<> Metadata::checkInto(InodeId dir, std::string name, InodeId inode, Result<
 Task<Result<shard::Open::Reply>> Metadata::openNamed(InodeId dir, std::string name, InodeId inode) {
     if (dir.shard() == inode.shard()) {
         shard::OpenNamed request{dir, name, inode};
-        auto reply = co_await caller_.query(groupOf(dir.shard()), request);
+        auto reply = co_await leases_.query(groupOf(dir.shard()), request);
         if (reply.code() != Code::Invalid) co_return reply;
         // A server of an earlier release does not know this request.
     }
@@ -40,7 +40,7 @@ Task<Result<Attributes>> Metadata::mkdirHere(InodeId dir, std::string name, u32 
         CO_TRY(NewId id, co_await reservations_.take(dir.shard()));
         const InodeId inode = InodeId::make(InodeType::kDirectory, id.counter | InodeId::kByShard, dir.shard());
         shard::MakeDirHere request{dir, name, id.reservation(), inode, mode & 07777, owner.uid, owner.gid};
-        auto reply = co_await caller_.mutate(groupOf(dir.shard()), request);
+        auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
         if (reply) co_return reply->attributes;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
         reservations_.drop(dir.shard(), id.reservation());
@@ -49,12 +49,14 @@ Task<Result<Attributes>> Metadata::mkdirHere(InodeId dir, std::string name, u32 
 
 Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode, Owner owner) {
     CO_TRY_OK(checkName(name));
-    if (spread_.stays(dir)) {
+    if (leases_.holds(dir) || spread_.stays(dir)) {
         auto made = co_await mkdirHere(dir, name, mode, owner);
+        if (made && policies_.contains(dir.value) && policies_.size() < kMostPolicies)
+            policies_[made->inode.value] = policies_[dir.value]; // it inherits everything
         if (made || made.code() != Code::NotSupported) co_return made;
     }
     cdc::MakeDir request{dir, name, mode & 07777, owner.uid, owner.gid};
-    CO_TRY(auto reply, co_await caller_.mutate(kCoordinatorGroup, request));
+    CO_TRY(auto reply, co_await leases_.mutate(kCoordinatorGroup, request));
     co_return reply.made;
 }
 
@@ -62,19 +64,19 @@ Task<Result<>> Metadata::rmdir(InodeId dir, std::string name) {
     CO_TRY_OK(checkName(name));
     if (spread_.mayUseShards()) {
         shard::RemoveDirHere here{dir, name};
-        auto removed = co_await caller_.mutate(groupOf(dir.shard()), here);
+        auto removed = co_await leases_.mutate(groupOf(dir.shard()), here);
         if (removed) co_return Ok{};
         if (removed.code() != Code::NotSupported) co_return removed.error();
     }
     cdc::RemoveDir request{dir, name};
-    CO_TRY_OK(co_await caller_.mutate(kCoordinatorGroup, request));
+    CO_TRY_OK(co_await leases_.mutate(kCoordinatorGroup, request));
     co_return Ok{};
 }
 
 Task<Result<shard::Unlink::Reply>> Metadata::unlinkEntry(InodeId dir, std::string name, InodeId expected, bool hold) {
     CO_TRY_OK(checkName(name));
     shard::Unlink request{dir, name, expected, hold};
-    auto reply = co_await caller_.mutate(groupOf(dir.shard()), request);
+    auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
     co_return reply;
 }
 
@@ -89,7 +91,7 @@ Task<> Metadata::touchMoved(std::vector<InodeId> moved) {
     for (const InodeId inode : moved) {
         shard::SetAttr nothing;
         nothing.inode = inode;
-        (void)co_await caller_.mutate(groupOf(inode.shard()), nothing);
+        (void)co_await leases_.mutate(groupOf(inode.shard()), nothing);
     }
     co_return Ok{};
 }
@@ -102,7 +104,7 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
         CO_TRY(Entry a, co_await lookup(from_dir, from_name));
         CO_TRY(Entry b, co_await lookup(to_dir, to_name));
         cdc::Exchange request{from_dir, from_name, to_dir, to_name, a.inode, b.inode};
-        CO_TRY_OK(co_await caller_.mutate(kCoordinatorGroup, request));
+        CO_TRY_OK(co_await leases_.mutate(kCoordinatorGroup, request));
         // The shard of a directory touches what it now names, and a directory's own shard when it gets another parent.
         std::vector<InodeId> untouched;
         const auto add = [&](InodeId inode, InodeId now_in) {
@@ -116,13 +118,13 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
     }
     if (moved.none()) {
         shard::Lookup ask{from_dir, from_name};
-        CO_TRY(auto there, co_await caller_.query(groupOf(from_dir.shard()), ask));
+        CO_TRY(auto there, co_await leases_.query(groupOf(from_dir.shard()), ask));
         moved = there.inode;
     }
     const bool same_dir = from_dir == to_dir;
     if (from_dir.shard() == to_dir.shard() && (same_dir || !moved.isDirectory())) {
         shard::RenameHere request{from_dir, from_name, to_dir, to_name, moved, flags.no_replace, flags.hold};
-        auto reply = co_await caller_.mutate(groupOf(from_dir.shard()), request);
+        auto reply = co_await leases_.mutate(groupOf(from_dir.shard()), request);
         if (reply && moved.shard() != from_dir.shard()) {
             std::vector<InodeId> untouched{moved};
             (void)co_await touchMoved(std::move(untouched));
@@ -133,11 +135,13 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
     if (flags.hold) {
         // The coordinator does not know who has what open.
         shard::Lookup ask{to_dir, to_name};
-        auto there = co_await caller_.query(groupOf(to_dir.shard()), ask);
+        auto there = co_await leases_.query(groupOf(to_dir.shard()), ask);
         if (there && !there->inode.isDirectory()) (void)co_await hold(there->inode);
     }
+    // The coordinator moves one directory at a time. A read recalls the lease first, so that other moves do not wait for that.
+    if (moved.isDirectory() && (moved.counter() & InodeId::kByShard)) (void)co_await getPolicy(moved);
     cdc::Rename request{from_dir, from_name, to_dir, to_name, moved, flags.no_replace};
-    CO_TRY(auto reply, co_await caller_.mutate(kCoordinatorGroup, request));
+    CO_TRY(auto reply, co_await leases_.mutate(kCoordinatorGroup, request));
     if (moved.shard() != to_dir.shard() && (same_dir || !moved.isDirectory())) {
         std::vector<InodeId> untouched{moved};
         (void)co_await touchMoved(std::move(untouched));
@@ -150,11 +154,11 @@ Task<Result<Attributes>> Metadata::link(InodeId inode, InodeId dir, std::string 
     if (inode.isDirectory()) co_return Error(Code::NotPermitted, "directories have one name");
     if (inode.shard() == dir.shard()) {
         shard::LinkHere request{inode, dir, name};
-        CO_TRY(auto reply, co_await caller_.mutate(groupOf(dir.shard()), request));
+        CO_TRY(auto reply, co_await leases_.mutate(groupOf(dir.shard()), request));
         co_return reply.attributes;
     }
     cdc::Link request{inode, dir, name};
-    CO_TRY_OK(co_await caller_.mutate(kCoordinatorGroup, request));
+    CO_TRY_OK(co_await leases_.mutate(kCoordinatorGroup, request));
     auto now = co_await getAttr(inode);
     // Unavailable would say that nothing has happened.
     if (!now)
@@ -170,7 +174,7 @@ Task<Result<Attributes>> Metadata::symlink(InodeId dir, std::string name, std::s
     for (int attempt = 0;; attempt++) {
         CO_TRY(NewId id, co_await reservations_.take(dir.shard()));
         shard::Symlink request{dir, name, id.reservation(), id.inode(InodeType::kSpecial), target, owner.uid, owner.gid};
-        auto reply = co_await caller_.mutate(groupOf(dir.shard()), request);
+        auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
         if (reply) co_return reply->attributes;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
         reservations_.drop(dir.shard(), id.reservation());
@@ -182,7 +186,7 @@ Task<Result<Attributes>> Metadata::makeNode(InodeId dir, std::string name, u32 m
     for (int attempt = 0;; attempt++) {
         CO_TRY(NewId id, co_await reservations_.take(dir.shard()));
         shard::MakeNode request{dir, name, id.reservation(), id.inode(InodeType::kSpecial), mode, device, owner.uid, owner.gid};
-        auto reply = co_await caller_.mutate(groupOf(dir.shard()), request);
+        auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
         if (reply) co_return reply->attributes;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
         reservations_.drop(dir.shard(), id.reservation());
@@ -194,7 +198,7 @@ Task<Result<Attributes>> Metadata::makeNode(InodeId dir, std::string name, u32 m
 Task<Result<std::vector<Version>>> Metadata::versions(InodeId dir, std::string name) {
     CO_TRY_OK(checkName(name));
     shard::Versions request{dir, name};
-    CO_TRY(auto past, co_await caller_.query(groupOf(dir.shard()), request));
+    CO_TRY(auto past, co_await leases_.query(groupOf(dir.shard()), request));
     std::vector<Version> all;
     std::vector<InodeId> files;
     for (auto& e : past.entries) {
@@ -219,14 +223,14 @@ Task<Result<std::vector<Version>>> Metadata::versions(InodeId dir, std::string n
         if (e.inode.isFile()) files.push_back(e.inode);
     }
     shard::Lookup now{dir, name};
-    auto current = co_await caller_.query(groupOf(dir.shard()), now);
+    auto current = co_await leases_.query(groupOf(dir.shard()), now);
     if (!current && current.code() != Code::NotFound) co_return current.error();
     if (current && current->inode.isFile()) files.push_back(current->inode);
     std::sort(files.begin(), files.end());
     files.erase(std::unique(files.begin(), files.end()), files.end());
     for (InodeId file : files) {
         shard::PastContents ask{file};
-        auto contents = co_await caller_.query(groupOf(file.shard()), ask);
+        auto contents = co_await leases_.query(groupOf(file.shard()), ask);
         if (contents.code() == Code::NotFound) continue;
         if (!contents) co_return contents.error();
         for (auto& c : contents->contents) {
@@ -251,7 +255,7 @@ Task<Result<std::vector<shard::PastEntry>>> Metadata::listPast(InodeId dir) {
     request.dir = dir;
     request.limit = 1024;
     for (;;) {
-        CO_TRY(auto some, co_await caller_.query(groupOf(dir.shard()), request));
+        CO_TRY(auto some, co_await leases_.query(groupOf(dir.shard()), request));
         if (!some.entries.empty()) {
             request.after_name = some.entries.back().name;
             request.after_until = some.entries.back().until;
@@ -268,31 +272,31 @@ Task<Result<InodeId>> Metadata::undelete(InodeId dir, std::string name, Wall unt
     CO_TRY_OK(checkName(to_name));
     if (inode.isDirectory()) {
         cdc::UndeleteDir request{dir, name, until, inode, to_dir, to_name};
-        CO_TRY_OK(co_await caller_.mutate(kCoordinatorGroup, request));
+        CO_TRY_OK(co_await leases_.mutate(kCoordinatorGroup, request));
         co_return inode;
     }
     if (dir != to_dir) co_return Error(Code::NotSupported, "a file comes back in the directory where it was; move it afterwards");
     shard::Undelete request{dir, name, until, to_name};
-    CO_TRY(auto reply, co_await caller_.mutate(groupOf(dir.shard()), request));
+    CO_TRY(auto reply, co_await leases_.mutate(groupOf(dir.shard()), request));
     co_return reply.inode;
 }
 
 Task<Result<Attributes>> Metadata::restoreContent(InodeId inode, Wall until) {
     shard::RestoreContent request{inode, until};
-    CO_TRY(auto reply, co_await caller_.mutate(groupOf(inode.shard()), request));
+    CO_TRY(auto reply, co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return reply.attributes;
 }
 
 Task<Result<>> Metadata::purgeEntry(InodeId dir, std::string name, Wall until) {
     CO_TRY_OK(checkName(name));
     shard::PurgeNow request{dir, name, until};
-    CO_TRY_OK(co_await caller_.mutate(groupOf(dir.shard()), request));
+    CO_TRY_OK(co_await leases_.mutate(groupOf(dir.shard()), request));
     co_return Ok{};
 }
 
 Task<Result<>> Metadata::purgeContent(InodeId inode, Wall until) {
     shard::PurgeNow request{inode, "", until};
-    CO_TRY_OK(co_await caller_.mutate(groupOf(inode.shard()), request));
+    CO_TRY_OK(co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return Ok{};
 }
 

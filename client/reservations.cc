@@ -115,6 +115,11 @@ std::shared_ptr<Reservation> Reservations::find(ShardId shard, ReservationId id)
     return known == all_.end() ? nullptr : known->second.lock();
 }
 
+bool Reservations::lives(ShardId shard, ReservationId id) const {
+    const auto known = find(shard, id);
+    return known && !known->gone && clock_.now().value - known->kept.value <= idle_;
+}
+
 // Extends every reservation that somebody besides this object holds an id of.
 Task<> Reservations::keep() {
     while (!stopping_) {

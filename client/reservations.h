@@ -61,6 +61,8 @@ public:
     std::optional<NewId> tryTake(ShardId shard);
     // The shard said that it is not ours any more: the next take() asks for a new one.
     void drop(ShardId shard, ReservationId id);
+    // The shard will still accept its ids for a while.
+    bool lives(ShardId shard, ReservationId id) const;
     // One that somebody holds an id of; null: none.
     std::shared_ptr<Reservation> find(ShardId shard, ReservationId id) const;
 

@@ -6,7 +6,7 @@
 namespace skua::client {
 
 namespace {
-constexpr u64 kCountEvery = 10 * kSecond;
+constexpr u64 kCountEvery = 10 * kSecond, kLevelEvery = kSecond;
 constexpr u64 kAnyway = 10'000; // inodes more than the others do no harm
 } // namespace
 
@@ -17,7 +17,7 @@ bool isCrowded(const std::vector<u64>& inodes, ShardId shard) {
 }
 
 bool Spread::mayUseShards() {
-    if (hasLevel_ || askingLevel_ || (levelAt_.value != 0 && clock_.now().value < levelAt_.value + kCountEvery)) return hasLevel_;
+    if (hasLevel_ || askingLevel_ || (levelAt_.value != 0 && clock_.now().value < levelAt_.value + kLevelEvery)) return hasLevel_;
     levelAt_ = clock_.now();
     askingLevel_ = true;
     tasks_.spawn(askLevel());

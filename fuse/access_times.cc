@@ -55,7 +55,7 @@ void AccessTimes::openedWithPages(const NodePtr& node, int flags) {
     if ((flags & O_ACCMODE) != O_RDONLY || node->attributes.size == 0) return;
     const Wall before = of(*node);
     read(node, flags);
-    if (of(*node) != before) mount_.forgetAttributes(*node);
+    if (of(*node) != before) mount_.caches.forgetAttributes(*node);
 }
 
 Task<> AccessTimes::sendLater() {

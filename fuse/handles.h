@@ -35,6 +35,7 @@ struct DirHandle {
         InodeId inode;
         std::optional<Attributes> attributes;
         u64 tick = 0; // when it was heard
+        u64 at = 0;   // the same by the clock
     };
     NodePtr node;
     std::deque<Item> items; // from `first` on; what was listed long ago is forgotten

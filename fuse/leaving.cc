@@ -9,7 +9,20 @@ namespace skua::fuse {
 namespace {
 constexpr u64 kTogether = 64; // commits at a time, of a shard, that need nothing else
 constexpr u64 kLarge = 8;     // that write to disks: each may have a span in memory, and disks that are away hold them up
-constexpr std::size_t kNamed = 5;
+constexpr u64 kReturnWithin = 2 * kSecond; // otherwise the leases expire
+constexpr u64 kLookAtLeases = 2 * kMillisecond;
+
+std::string pathOf(Nodes& nodes, const shard::Decision& decision) {
+    return std::visit(
+        [&](const auto& op) -> std::string {
+            if constexpr (requires { op.name; }) return nodes.pathOf(op.dir, op.name);
+            if constexpr (requires { op.to_name; }) return nodes.pathOf(op.to_dir, op.to_name);
+            if constexpr (requires { op.inode; })
+                if (const NodePtr node = nodes.find(op.inode)) return nodes.pathOf(node);
+            return "(a file whose name is not known)";
+        },
+        decision.action);
+}
 
 bool due(const Node& node) {
     return !node.dropped && !node.nameless && (node.pending || node.anyDeferred() || (node.content && node.content->dirty()));
@@ -39,6 +52,8 @@ Task<> Mount::commitInTurn(NodePtr node, Turns& turns) {
 }
 
 Task<> Mount::commitAll(std::shared_ptr<Event> done) {
+    client::Leases& leases = client.metadata.leases();
+    leases.close();
     std::map<std::pair<ShardId, ShardId>, Turns> turns;
     for (bool again = true; again;) {
         again = false;
@@ -50,35 +65,40 @@ Task<> Mount::commitAll(std::shared_ptr<Event> done) {
         }
         (void)co_await all.all();
     }
+    for (const u64 end = clock.now().value + kReturnWithin; leases.owes() || (leases.any() && clock.now().value < end);) {
+        Sleep nap(clock, kLookAtLeases);
+        co_await nap;
+    }
     done->set();
     co_return Ok{};
 }
 
-void Mount::lose(const NodePtr& node) {
-    lost_++;
-    if (lostNames_.size() < kNamed) lostNames_.push_back(nodes.pathOf(node));
+// The next fsync() or close() of each file and directory that the decision names reports the error.
+void Mount::decisionLost(const shard::Decision& decision, const Error& why) {
+    const std::string path = pathOf(nodes, decision);
+    log::error("a change is lost path={} error={}", path, why.message());
+    losses.add(path);
+    if (options.async_close) closes.failed(why);
+    shard::eachInodeOf(decision, [&](InodeId inode) {
+        if (const NodePtr node = nodes.find(inode)) {
+            node->lostBytes = why;
+            if (options.async_close && inode.isFile()) node->incomplete = why;
+            node->cachedContent = ContentId();
+        }
+    });
 }
 
 bool Mount::anyDue() {
     const std::vector<NodePtr> all = nodes.all();
-    return std::ranges::any_of(all, [](const NodePtr& node) { return due(*node); });
+    return client.metadata.leases().owes() || std::ranges::any_of(all, [](const NodePtr& node) { return due(*node); });
 }
 
 std::string Mount::uncommitted() {
-    u64 files = lost_;
-    std::vector<std::string> names = lostNames_;
-    for (const NodePtr& node : nodes.all()) {
-        if (!due(*node) || (node->failed.code != Code::Ok && node->told)) continue;
-        files++;
-        if (names.size() < kNamed) names.push_back(nodes.pathOf(node));
-    }
-    if (files == 0) return "";
-    std::string text = std::to_string(files) + (files == 1 ? " file was" : " files were") + " not committed: ";
-    for (std::size_t i = 0; i < names.size(); i++) text += (i == 0 ? "" : ", ") + names[i];
-    if (files > names.size()) text += " and " + std::to_string(files - names.size()) + " more";
-    for (char& c : text)
-        if (static_cast<u8>(c) < ' ') c = '?'; // it is one line
-    return text;
+    Losses all = losses;
+    client.metadata.leases().eachAcknowledged([&](const shard::Decision& decision) { all.add(pathOf(nodes, decision)); });
+    for (const NodePtr& node : nodes.all())
+        if (due(*node) && (node->failed.code == Code::Ok || !node->told)) all.add(nodes.pathOf(node));
+    return all.sentence();
 }
 
 void Mount::tellWhoIsLeft() {

@@ -41,7 +41,8 @@ FileLock nothingOf(const FileLock& lock) {
 
 // With the file's turn.
 Task<Result<>> release(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock range) {
-    auto written = co_await mount.publish(node);
+    co_await mount.closes.earlier(); // the lock may protect other files
+    auto written = co_await mount.makeDurable(node);
     const std::vector<FileLock> own = ownLocks(mount, *node, range);
     const bool wrote = std::ranges::any_of(own, [](const FileLock& l) { return l.type == LockType::kExclusive; });
     // Later it would go over what the next program writes under its lock.
@@ -57,7 +58,8 @@ Task<Result<>> release(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> 
 
 // With the file's turn. What others wrote under earlier locks is seen here afterwards, also under changes that are not committed.
 Task<Result<>> take(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted) {
-    CO_TRY_OK(co_await mount.publish(node));
+    mount.client.metadata.leases().letGo(node->id);
+    CO_TRY_OK(co_await mount.makeDurable(node));
     if (!keptHere(*node)) {
         auto set = co_await mount.client.metadata.locks().set(node->id, wanted);
         if (set) {
@@ -184,8 +186,10 @@ Task<> handOverLocks(Mount& mount, NodePtr node) {
 }
 
 bool hasLostLock(Mount& mount, const Node& node, LockUser user) {
+    // With `flock FILE COMMAND`, the command writes through a descriptor of its own.
+    const bool unlocked = mount.client.metadata.locks().of(node.id).empty();
     return std::ranges::any_of(mount.client.metadata.locks().lost(node.id), [&](const FileLock& l) {
-        if (l.kind == LockKind::kWhole) return l.owner == user.handle;
+        if (l.kind == LockKind::kWhole) return l.owner == user.handle || (user.writes && unlocked);
         return callers::sameGroup(static_cast<pid_t>(l.pid), user.pid);
     });
 }

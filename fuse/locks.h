@@ -59,6 +59,7 @@ Task<> handOverLocks(Mount& mount, std::shared_ptr<Node> node);
 struct LockUser {
     u64 handle = 0;
     i32 pid = 0;
+    bool writes = false;
 };
 // Has it lost locks on the file, and not released them since? As far as is known.
 bool hasLostLock(Mount& mount, const Node& node, LockUser user);

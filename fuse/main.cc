@@ -131,6 +131,14 @@ Task<Result<>> dropPages(Mount& mount, Offload& telling, const Session& session,
     co_return Error(Code::Io, "old bytes of this file are still being read");
 }
 
+Task<> expireNames(Offload& telling, const Session& session, const Caches::KernelNames& names) {
+    auto job = telling.run([&session, &names] {
+        for (const auto& [dir, name] : names) session.expireName(dir, name);
+    });
+    co_await job;
+    co_return Ok{};
+}
+
 struct Life {
     Ring& ring;
     Session& session;
@@ -157,6 +165,10 @@ void sayHowItEnded(Life& life) {
 
 Task<> watchWaiting(Life& life) {
     for (bool told = false; !told;) {
+        if (std::string lost = life.mount.losses.sentence(); lost != life.lost) { // for `skua status`
+            life.lost = std::move(lost);
+            leaveWord(life.settings.lost_file, life.lost + "\n");
+        }
         if (life.waiting.any()) life.waiting.anybody(life.session.handled() > 0 || life.mount.anyDue());
         auto next = life.told.wait(life.ring, kLookEvery);
         told = co_await next;
@@ -288,6 +300,10 @@ int serve(Settings& settings) {
         log::warn("io_uring is not available for FUSE; switch it on with: echo 1 > /sys/module/fuse/parameters/enable_uring");
     mount.session = (*session)->raw();
     mount.dropPages = [&mount, &telling, &served = **session](u64 ino) { return dropPages(mount, telling, served, ino); };
+    if ((*session)->expiresNames())
+        mount.caches.expireNames = [&telling, &served = **session](const Caches::KernelNames& names) {
+            return expireNames(telling, served, names);
+        };
     mount.directIo = (*session)->directIo() && !wanted.cached;
     mount.accessTimes.flags = [point = settings.mountpoint] {
         const auto mounted = client::mountedAt(point);

@@ -12,9 +12,6 @@ namespace {
 constexpr u64 kLookAgain = 50 * kMillisecond; // at callers that were interrupted
 constexpr u64 kHoldEvery = 10 * kMinute;
 constexpr u64 kAccessTimesGrace = 2 * kSecond; // in the end
-// Of directories and symlinks. What is opened by a path is checked by its last name only (names.h), so the kernel must ask
-// for those before it more often; one question each in this time is little beside what is done with them.
-constexpr double kPathTimeout = 0.1;
 constexpr u64 kSoon = 700 * kMillisecond;
 constexpr u64 kSpaceEvery = kMinute;
 constexpr u32 kBlockSize = 1u << 20; // programs read and write in such pieces
@@ -24,7 +21,7 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
     : clock(now),
       client(c),
       options(std::move(o)),
-      nodes(now, static_cast<u64>(options.entry_timeout * kSecond)),
+      nodes(now, static_cast<u64>(options.watched_entry_timeout * kSecond)),
       repeats(now),
       memory(options.dirty_mib << 20) {
     client.metadata.locks().setTold([this](const std::vector<InodeId>& inodes) { locksLost(inodes); });
@@ -33,6 +30,13 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
 Mount::~Mount() { client.metadata.locks().setTold({}); }
 
 void Mount::startBackground() {
+    client.metadata.watches().start(
+        {[this](const shard::Notice& notice) { caches.changed(notice); }, [this](ShardId shard) { caches.missed(shard); }});
+    if (options.leases)
+        client.metadata.leases().start(
+            options.async_close ? client::Commit::kLater : client::Commit::kNow,
+            [this](const shard::Decision& decision, const Error& why) { decisionLost(decision, why); });
+    (void)client.metadata.spread().mayUseShards(); // asks now, so that the first mkdir knows
     tasks_.spawn(renewHolds());
     tasks_.spawn(keepSpaceKnown());
 }
@@ -74,6 +78,8 @@ Task<> Mount::finish(std::shared_ptr<Event> done) {
     auto told = accessTimes.done().wait(clock, kAccessTimesGrace);
     (void)co_await told;
     // What still asks does so for callers that have gone, or lets go of something: once more, and no longer.
+    client.metadata.watches().stop();
+    client.metadata.leases().stop();
     client.metadata.caller().end();
     client.services.end();
     (void)co_await tasks_.all();
@@ -113,13 +119,12 @@ struct stat Mount::statOf(const Node& node) {
     return st;
 }
 
-fuse_entry_param Mount::entryOf(const Node& node) {
+fuse_entry_param Mount::entryOf(Node& node) {
     fuse_entry_param e{};
     e.ino = node.ino;
     e.attr = statOf(node);
-    e.attr_timeout = options.attr_timeout;
-    e.entry_timeout = options.entry_timeout;
-    if (node.directory() || S_ISLNK(node.attributes.mode)) e.entry_timeout = std::min(e.entry_timeout, kPathTimeout);
+    e.attr_timeout = caches.attributeTimeout(node);
+    e.entry_timeout = caches.nameTimeout(node);
     return e;
 }
 
@@ -199,11 +204,6 @@ void Mount::newIn(InodeId dir, Wall when) {
     a.ctime = std::max(a.ctime, when);
 }
 
-void Mount::forgetAttributes(const Node& node) {
-    // Its pages stay (a negative offset), so this waits for nobody.
-    if (session) fuse_lowlevel_notify_inval_inode(session, node.ino, -1, 0);
-}
-
 void Mount::heardNow(const NodePtr& node, const Attributes& attributes) {
     node->heard(attributes);
     node->heardAt = clock.now().value;
@@ -212,7 +212,7 @@ void Mount::heardNow(const NodePtr& node, const Attributes& attributes) {
 double Mount::fresh(const Node& node) {
     if (node.heardAt == 0) return 0;
     const double age = static_cast<double>(clock.now().value - node.heardAt) / kSecond;
-    return std::max(0.0, options.attr_timeout - age);
+    return std::max(0.0, static_cast<double>(caches.attributesLast(node.id)) / kSecond - age);
 }
 
 Task<Result<>> Mount::seeUnderLock(NodePtr node, Attributes now) {
@@ -220,6 +220,7 @@ Task<Result<>> Mount::seeUnderLock(NodePtr node, Attributes now) {
     if (node->attributes.generation <= now.generation || node->attributes.content != now.content) heardNow(node, now);
     if (!other || node->direct > 0 || !dropPages) co_return Ok{};
     CO_TRY_OK(co_await dropPages(node->ino));
+    caches.forgetAttributes(*node); // no notice disturbs the request for the new size
     node->cachedContent = now.content;
     node->cachedGeneration = now.generation;
     co_return Ok{};
@@ -263,13 +264,15 @@ Content& Mount::contentOf(const NodePtr& node) {
     return *node->content;
 }
 
-NodePtr Mount::made(InodeId dir, const std::string& name, const Attributes& attributes) {
+NodePtr Mount::made(InodeId dir, const std::string& name, const Attributes& attributes, bool has_acls) {
     NodePtr node = nodes.looked(attributes.inode, attributes, dir, name);
     changed(node);
-    node->heardAt = clock.now().value;
-    node->bareUntil = node->heardAt + static_cast<u64>(options.attr_timeout * kSecond);
-    if (node->directory()) changedDir(dir); // by a transaction
+    if (node->directory()) changedDir(dir);
     else newIn(dir, attributes.birth);
+    // If the coordinator has made it, its shard does not know that this mount has seen it.
+    if (node->directory() && !(node->id.counter() & InodeId::kByShard)) return node;
+    node->heardAt = clock.now().value;
+    if (!has_acls) node->bareUntil = node->heardAt + static_cast<u64>(options.attr_timeout * kSecond);
     return node;
 }
 
@@ -342,7 +345,7 @@ Task<Result<>> Mount::giveName(NodePtr node, InodeId dir, std::string name) {
     co_return done;
 }
 
-Task<Result<Attributes>> Mount::makeEmpty(InodeId dir, std::string name, u32 mode, client::Owner owner) {
+Task<Result<Attributes>> Mount::makeEmpty(InodeId dir, std::string name, Inherited is, client::Commit when) {
     for (int attempt = 0;; attempt++) {
         CO_TRY(const client::NewId id, co_await client.metadata.reservations().take(dir.shard()));
         shard::CommitFile request;
@@ -350,22 +353,17 @@ Task<Result<Attributes>> Mount::makeEmpty(InodeId dir, std::string name, u32 mod
         request.name = name;
         request.reservation = id.reservation();
         request.inode = id.inode(InodeType::kFile);
-        request.mode = mode;
-        request.uid = owner.uid;
-        request.gid = owner.gid;
+        request.mode = is.mode;
+        request.uid = is.owner.uid;
+        request.gid = is.owner.gid;
+        request.xattrs = is.acls;
         request.content.content = id.content();
         request.content.inline_bytes.emplace();
-        auto reply = co_await client.metadata.commitFile(std::move(request));
+        auto reply = co_await client.metadata.commitFile(std::move(request), when);
         if (reply) co_return reply->attributes;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
         client.metadata.reservations().drop(dir.shard(), id.reservation());
     }
-}
-
-void Mount::inherit(const Node& dir, gid_t& gid, u32* directory_mode) const {
-    if (!(dir.attributes.mode & S_ISGID)) return;
-    gid = dir.attributes.gid;
-    if (directory_mode) *directory_mode |= S_ISGID;
 }
 
 void Mount::removed(const NodePtr& node) {

@@ -9,12 +9,16 @@
 #include <functional>
 #include "client/client.h"
 #include "fuse/access_times.h"
+#include "fuse/caches.h"
+#include "fuse/closes.h"
 #include "fuse/handles.h"
 #include "fuse/locks.h"
+#include "fuse/losses.h"
 #include "fuse/memory.h"
 #include "fuse/names.h"
 #include "fuse/nodes.h"
 #include "fuse/options.h"
+#include "fuse/permissions.h"
 #include "fuse/request.h"
 
 namespace skua::fuse {
@@ -27,7 +31,7 @@ public:
 
     // A request's coroutine; runs at once, up to its first wait.
     void start(Task<> task) { tasks_.spawn(std::move(task)); }
-    void startBackground(); // holds
+    void startBackground(); // holds, watches, leases
     // --- leaving (leaving.cc) ---------------------------------------------------------------------------------
     // Commits everything, several files at a time, then sets `done`; what fails is logged.
     Task<> commitAll(std::shared_ptr<Event> done);
@@ -43,7 +47,7 @@ public:
     Wall now() { return clock.wall(); }
     struct stat statOf(const Node& node);
     struct stat statOf(InodeId inode, const Attributes& attributes);
-    fuse_entry_param entryOf(const Node& node);
+    fuse_entry_param entryOf(Node& node);
     // The kernel did not take an entry: one lookup less.
     void untake(const NodePtr& node) { nodes.forget(node->ino, 1); }
     void interrupted(std::shared_ptr<Request::InFlight> flight);
@@ -74,10 +78,8 @@ public:
     void changedDir(InodeId dir);
     // Of what the servers hear with the next commit only: what they said before still holds.
     void changedHere(const NodePtr& node) { node->changed = nodes.tick(); }
-    // `dir` has a new name since `when`, by one operation of its shard: it knows nothing newer of the times.
+    // `dir` has one name more or less since `when`, by one operation of its shard: it knows nothing newer of the times.
     void newIn(InodeId dir, Wall when);
-    // The kernel asks for them before it uses them again.
-    void forgetAttributes(const Node& node);
     void heardNow(const NodePtr& node, const Attributes& attributes);
     // With the node's lock: changes them here, if they go with its commit, else at the servers.
     Task<Result<>> setAttributes(NodePtr node, shard::SetAttr set);
@@ -85,16 +87,14 @@ public:
     // of its own changes is answered from here, as it would have from its cache. 0: they must be asked.
     double fresh(const Node& node);
     // A new name that the servers made; counts as looked up.
-    NodePtr made(InodeId dir, const std::string& name, const Attributes& attributes);
+    NodePtr made(InodeId dir, const std::string& name, const Attributes& attributes, bool has_acls);
     // A name that only this mount sees; counts as looked up. `truncating`: should the name turn out to be taken.
     Task<Result<NodePtr>> makeOurs(NodePtr dir, std::string name, u32 mode, client::Owner owner, bool truncating);
     // O_TMPFILE. It is forgotten with its last close() unless giveName() makes it everybody's, whole; Exists: the name is taken.
     Task<Result<NodePtr>> makeNameless(NodePtr dir, u32 mode, client::Owner owner);
     Task<Result<>> giveName(NodePtr node, InodeId dir, std::string name);
     // An empty file, exclusively: Exists if the name is taken.
-    Task<Result<Attributes>> makeEmpty(InodeId dir, std::string name, u32 mode, client::Owner owner);
-    // The group and mode of something new in `dir`, made by (gid, mode).
-    void inherit(const Node& dir, gid_t& gid, u32* directory_mode) const;
+    Task<Result<Attributes>> makeEmpty(InodeId dir, std::string name, Inherited is, client::Commit when);
     // A name is gone (unlink, or replaced by a rename).
     void removed(const NodePtr& node);
     // Our name `node`, locked, is nobody's any more.
@@ -105,6 +105,8 @@ public:
     // With the lock. Afterwards everybody sees what was written; the error also stays in node->failed.
     Task<Result<>> publishLocked(NodePtr node);
     Task<Result<>> publish(NodePtr node);
+    // The same, and it waits for what was decided under leases (client/leases.h), which publish() may leave for later.
+    Task<Result<>> makeDurable(NodePtr node);
     // The same for what is pending in a directory; the first error.
     Task<Result<>> publishNames(InodeId dir);
     // NoSpace: what the file would be after a write of so many bytes has no room on the disks, as far as is known.
@@ -133,7 +135,9 @@ public:
     Memory memory;
     fuse_session* session = nullptr; // once mounted
     bool directIo = false;           // the kernel can map files that are open so
-    Semaphore closing{256};          // async_close: commits that nobody waits for
+    Closes closes;
+    Caches caches{*this};
+    Losses losses;
     AccessTimes accessTimes{*this, stop_};
     LockWaits lockWaits;
 
@@ -157,15 +161,13 @@ private:
     Task<> renewHolds();
     struct Turns;
     Task<> commitInTurn(NodePtr node, Turns& turns);
-    void lose(const NodePtr& node); // for uncommitted()
+    void decisionLost(const shard::Decision& decision, const Error& why);
     void discard(const NodePtr& node, const Error& why);
     Task<> dropPagesOf(u64 ino);
 
     TaskGroup tasks_;
     std::vector<std::shared_ptr<Request::InFlight>> interrupted_;
     bool watching_ = false;
-    u64 lost_ = 0; // files that nobody was told of
-    std::vector<std::string> lostNames_;
     Event stop_;
 };
 

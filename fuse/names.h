@@ -1,5 +1,5 @@
 // Names: requests on an inode do not say by which name the kernel found it, and the kernel uses the names that it
-// knows for a second (entry_timeout) without asking. In that second another client may have removed, replaced or
+// knows for a while (caches.h) without asking. Meanwhile another client may have removed, replaced or
 // renamed the file: what is written then belongs to the file that has the name now.
 //
 // So whoever opens or changes a file by its path has the names checked by which the kernel may have found it.

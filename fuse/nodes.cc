@@ -6,6 +6,10 @@
 namespace skua::fuse {
 
 void Node::heard(const Attributes& now) {
+    if (attributes.ctime != Wall{} && attributes.size != now.size) {
+        resized = true;
+        sizeToldAt = 0;
+    }
     attributes = now;
     if (content && content->heard(now)) cachedContent = ContentId();
     if (deferred.mode) attributes.mode = (attributes.mode & S_IFMT) | *deferred.mode;
@@ -13,6 +17,16 @@ void Node::heard(const Attributes& now) {
     if (deferred.gid) attributes.gid = *deferred.gid;
     if (deferred.atime) attributes.atime = *deferred.atime;
     if (deferred.mtime) attributes.mtime = *deferred.mtime;
+}
+
+Result<> Node::setXattr(const std::string& key, const std::string& value) {
+    std::size_t all = key.size() + value.size();
+    for (const shard::Xattr& x : xattrs)
+        if (x.name != key) all += x.name.size() + x.value.value.size();
+    if (all > kMaxXattrs) return Error(Code::NoSpace, "extended attributes have at most 4 KiB together");
+    std::erase_if(xattrs, [&](const shard::Xattr& x) { return x.name == key; });
+    xattrs.push_back({key, {value}});
+    return Ok{};
 }
 
 namespace {
@@ -78,6 +92,8 @@ void Nodes::release(const NodePtr& node) {
     if (node->lookups > 0 || node->handles > 0 || node->pending || node->ino == 1) return;
     if (node->content && node->content->dirty() && !node->dropped) return;
     if (node->anyDeferred()) return;
+    const Error& untold = node->directory() ? node->lostBytes : node->incomplete;
+    if (untold.code != Code::Ok && node->attributes.nlink > 0) return;
     unhint(node);
     if (const auto other = renumbered_.find(node->id); other != renumbered_.end() && other->second == node->ino)
         renumbered_.erase(other);
@@ -170,9 +186,8 @@ bool Nodes::anyPendingIn(InodeId dir) {
     return it != pending_.end() && it->first.dir == dir;
 }
 
-std::string Nodes::pathOf(const NodePtr& node) {
-    std::string path = node->name;
-    InodeId dir = node->dir;
+std::string Nodes::pathOf(InodeId dir, const std::string& name) {
+    std::string path = name;
     for (int depth = 0; depth < 64 && dir != kRoot; depth++) {
         NodePtr parent = find(dir);
         if (!parent || parent->name.empty()) return ".../" + path;

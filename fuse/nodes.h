@@ -44,6 +44,14 @@ struct Node {
     u64 heardAt = 0;        // when `attributes` were the servers', as Mount::fresh() wants it; 0: they may be others by now
     u64 bareUntil = 0;      // it was made here, and until then it is taken to have no xattrs
     u64 changed = 0;        // Nodes::tick() of the last change made here: of attributes, of names in it
+    u64 cachedUntil = 0;    // the kernel may use its attributes without asking
+    bool resized = false;   // the kernel may not have taken in the new size yet (caches.cc)
+    u64 sizeToldAt = 0;
+    struct Acls {
+        std::string access, defaults; // empty: none
+        u64 until = 0, changes = 0;   // how long they are trusted; how often this mount has changed them
+        bool any() const { return !access.empty() || !defaults.empty(); }
+    } acls;
 
     bool pending = false;             // its name and inode are ours alone
     bool truncating = false;          // pending: made with O_TRUNC
@@ -64,6 +72,7 @@ struct Node {
     std::shared_ptr<LocksOfFile> locks; // null: nobody has asked for any since it was opened
     u32 locking = 0;                    // requests for locks that are under way
     Error lostBytes;                    // changes were given up since it was opened: every fsync() and close() says so
+    Error incomplete; // a commit failed after close() had returned: fsync(), rename() and link() fail until it is rewritten
 
     ContentId cachedContent; // what the kernel's pages show
     Generation cachedGeneration;
@@ -73,6 +82,8 @@ struct Node {
     bool anyDeferred() const { return deferred.mode || deferred.uid || deferred.gid || deferred.atime || deferred.mtime; }
     // What the servers say, under what they do not know yet.
     void heard(const Attributes& now);
+    // Of a pending node. NoSpace: all of them together would be too long.
+    Result<> setXattr(const std::string& name, const std::string& value);
 };
 using NodePtr = std::shared_ptr<Node>;
 
@@ -127,7 +138,8 @@ public:
     std::vector<NodePtr> pendingIn(InodeId dir);
     bool anyPendingIn(InodeId dir);
     // "dir/name" as far as it is known, for messages.
-    std::string pathOf(const NodePtr& node);
+    std::string pathOf(const NodePtr& node) { return pathOf(node->dir, node->name); }
+    std::string pathOf(InodeId dir, const std::string& name);
 
     u64 tick() { return ++tick_; }
     std::vector<NodePtr> all();

@@ -13,12 +13,16 @@ std::string optionHelp() {
            "  remount,ro          makes an existing mount read-only; remount,rw makes it writable again\n"
            "  allow_other         other users may use the mount (they always may if root mounts; otherwise /etc/fuse.conf must "
            "allow it)\n"
-           "  attr_timeout=S      how many seconds modes, sizes and times are cached (default: 1)\n"
-           "  entry_timeout=S     how many seconds names are cached (default: 1; directories and links at most 0.1);\n"
+           "  attr_timeout=S      how many seconds modes, sizes and times are cached unless a server reports a change (default: "
+           "10)\n"
+           "  entry_timeout=S     the same for names (default: 10; directories and links at most 0.1);\n"
            "                      open() always asks the server\n"
            "  negative_timeout=S  how many seconds it is cached that a name does not exist (default: 0)\n"
-           "  async_close         close() returns before the file is stored; fsync and umount still wait and report errors, "
-           "sync(1) does not\n"
+           "  durable=close       close(), mkdir() and the others return when the change is durable (the default)\n"
+           "  durable=fsync       they may return earlier; fsync and umount wait and report errors, sync(1) does not\n"
+           "  async_close         the same as durable=fsync\n"
+           "  noleases            the servers decide every name, also in directories that this mount has just made\n"
+           "  noacl               access control lists are neither enforced nor inherited\n"
            "  drop_on_kill        if a program is killed while it writes a new file, the file is removed instead of kept "
            "incomplete\n"
            "  local_locks         file locks hold between programs on this mount only, and are faster\n"
@@ -57,15 +61,19 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
             else if (name == "dev_fuse") options.transport = MountOptions::Transport::kDevFuse;
             else if (name == "depth" && number >= 1 && number <= 1024) options.depth = static_cast<unsigned>(number);
             else if (name == "pin") options.pin = true;
-            else if (name == "attr_timeout") options.attr_timeout = number;
-            else if (name == "entry_timeout") options.entry_timeout = number;
+            else if (name == "attr_timeout") options.attr_timeout = options.watched_attr_timeout = number;
+            else if (name == "entry_timeout") options.entry_timeout = options.watched_entry_timeout = number;
             else if (name == "negative_timeout") options.negative_timeout = number;
             else if (name == "allow_other") options.allow_other = true;
             else if (name == "ro") options.read_only = true;
             else if (name == "remount") options.remount = true;
             else if (name == "writeback") continue; // see operations.cc
             else if (name == "cached") options.cached = true;
-            else if (name == "async_close") options.async_close = true;
+            else if (name == "async_close" || option == "durable=fsync") options.async_close = true;
+            else if (option == "durable=close") options.async_close = false;
+            else if (name == "durable") return Error(Code::Invalid, "-o " + option + ": write durable=close or durable=fsync");
+            else if (name == "leases" || name == "noleases") options.leases = name == "leases";
+            else if (name == "acl" || name == "noacl") options.acl = name == "acl";
             else if (name == "drop_on_kill") options.drop_on_kill = true;
             else if (name == "soft") options.soft = true;
             else if (name == "local_locks") options.local_locks = true;

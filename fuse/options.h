@@ -12,10 +12,13 @@ struct MountOptions {
     unsigned depth = 32; // requests in flight per queue
     bool pin = false;    // the thread, to one CPU
     double attr_timeout = 1, entry_timeout = 1, negative_timeout = 0;
+    double watched_attr_timeout = 10, watched_entry_timeout = 10; // while the shard reports changes (caches.h)
+    bool leases = true, acl = true;
     bool remount = false; // a mount that is there gets other flags of the kernel's (remount.h)
     bool allow_other = false, read_only = false;
-    bool cached = false; // also new files go through the kernel's pages
-    bool async_close = false, drop_on_kill = false;
+    bool cached = false;      // also new files go through the kernel's pages
+    bool async_close = false; // durable=fsync
+    bool drop_on_kill = false;
     bool soft = false;
     bool local_locks = false;        // between programs of this mount only, as the kernel does it
     u64 timeout_s = 30;              // soft: how long a server may be away

@@ -23,7 +23,7 @@ Task<Result<>> dropPrivileges(Mount& mount, NodePtr node, Caller caller) {
     set.inode = node->id;
     set.mode = mode & 07777;
     CO_TRY_OK(co_await mount.setAttributes(node, set));
-    mount.forgetAttributes(*node);
+    mount.caches.forgetAttributes(*node);
     co_return Ok{};
 }
 

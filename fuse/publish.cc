@@ -133,6 +133,12 @@ Task<Result<>> Mount::publish(NodePtr node) {
     co_return done;
 }
 
+Task<Result<>> Mount::makeDurable(NodePtr node) {
+    CO_TRY_OK(co_await publish(node));
+    auto done = co_await client.metadata.leases().settle(node->id.shard());
+    co_return done;
+}
+
 Task<Result<>> Mount::publishLocked(NodePtr node) {
     if (node->dropped || node->nameless) co_return Ok{};
     const std::shared_ptr<Content> content = node->content;
@@ -179,7 +185,8 @@ Task<Result<>> Mount::publishNames(InodeId dir) {
         auto done = co_await publish(node);
         if (!done && first) first = done;
     }
-    co_return first;
+    auto settled = co_await client.metadata.leases().settle(dir.shard());
+    co_return first ? settled : first;
 }
 
 // Our name becomes everybody's.
@@ -266,7 +273,9 @@ void addDeferred(Node& node, Commit& request) {
 void Mount::committed(const NodePtr& node, const Attributes& now) {
     node->deferred = shard::SetAttr();
     node->content->committed(now);
+    node->incomplete = Error();
     heardNow(node, now);
+    node->resized = false; // the kernel has written these bytes itself
     node->cachedContent = node->direct ? ContentId() : now.content;
     node->cachedGeneration = now.generation;
 }
@@ -317,9 +326,13 @@ Task<Result<>> Mount::commitExisting(NodePtr node) {
     const bool only_ours = node->cachedContent == before.content && node->cachedGeneration == before.generation &&
                            now.content == before.content && now.generation.value == before.generation.value + 1;
     content->committed(now);
+    node->incomplete = Error();
     node->deferred.mtime.reset(); // older than what was written
     heardNow(node, now);
-    if (only_ours) node->cachedGeneration = now.generation;
+    if (only_ours) {
+        node->cachedGeneration = now.generation;
+        node->resized = false;
+    }
     co_return Ok{};
 }
 
@@ -434,7 +447,7 @@ Task<> Mount::closed(NodePtr node, bool commit) {
     node->locks.reset(); // who still releases some has it too
     const bool lost = node->content && (node->content->dirty() || node->pending || node->anyDeferred()) && !node->dropped;
     if (lost) log::error("never committed path={} error={}", nodes.pathOf(node), node->failed.message());
-    if ((lost || node->lostBytes.code != Code::Ok) && !node->told) lose(node);
+    if ((lost || node->lostBytes.code != Code::Ok) && !node->told) losses.add(nodes.pathOf(node));
     node->lostBytes = Error();
     if (node->pending) drop(node);
     forgetContent(node);

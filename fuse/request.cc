@@ -40,7 +40,7 @@ abi::StatxOut statxOf(const struct stat& st, const timespec& birth, double timeo
 
 Request::Request(Mount& mount, fuse_req_t req) : state_(std::make_shared<InFlight>()) {
     const fuse_ctx* context = fuse_req_ctx(req);
-    caller_ = {context->uid, context->gid, context->pid};
+    caller_ = {context->uid, context->gid, context->pid, context->umask & 0777};
     asked_ = Queue::asked();
     state_->mount = &mount;
     state_->req = req;

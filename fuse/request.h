@@ -20,6 +20,7 @@ struct Caller {
     uid_t uid = 0;
     gid_t gid = 0;
     pid_t pid = 0; // of the thread
+    u32 umask = 0; // in requests that make an inode
 };
 
 class Request {

@@ -20,6 +20,8 @@ namespace {
 
 constexpr std::size_t kMaxEarly = 64;
 constexpr u32 kHandleKillPrivV2 = 1u << 28;
+constexpr u32 kHasExpireOnly = 1u << (35 - 32); // in flags2
+constexpr u32 kExpireOnly = 1;
 constexpr u32 kDirectIoAllowMmap = 1u << (36 - 32); // in flags2; Linux 6.6
 
 // Queue numbers are CPU numbers, and the kernel waits for as many queues as there may ever be CPUs. 0: not known, as in a
@@ -89,6 +91,18 @@ void Session::dropPages(u64 ino) const {
     (void)!::write(device_, &message, sizeof message); // refused: it knows nothing of the inode
 }
 
+void Session::expireName(u64 dir, const std::string& name) const {
+    struct {
+        fuse_out_header header;
+        u64 dir;
+        u32 length, flags;
+    } message{{}, dir, static_cast<u32>(name.size()), kExpireOnly};
+    message.header.len = static_cast<u32>(sizeof message + name.size() + 1);
+    message.header.error = FUSE_NOTIFY_INVAL_ENTRY;
+    const iovec parts[] = {{&message, sizeof message}, {const_cast<char*>(name.c_str()), name.size() + 1}};
+    (void)!::writev(device_, parts, 2); // refused: it does not know the name
+}
+
 void Session::unmount() {
     fuse_session_unmount(se_);
     // libfuse takes a connection that was aborted for one that was unmounted, and leaves a dead mount.
@@ -115,6 +129,7 @@ Result<> Session::init() {
     offersKillPriv_ = in.flags & kHandleKillPrivV2;
     offersParallel_ = in.flags & FUSE_PARALLEL_DIROPS;
     directIo_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kDirectIoAllowMmap);
+    expiresNames_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kHasExpireOnly);
     initUnique_ = header.unique;
     fuse_buf buffer{};
     buffer.size = static_cast<std::size_t>(n);

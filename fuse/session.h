@@ -61,6 +61,10 @@ public:
     // The kernel forgets size, times and pages of an inode. On a thread that does not serve: it waits for pages that are being
     // read.
     void dropPages(u64 ino) const;
+    // The kernel looks the name up again before it uses it. On a thread that does not serve: it waits for the directory's lock.
+    // Only if expiresNames(): kernels before Linux 6.5 may treat the name as deleted, and detach what is mounted on it.
+    void expireName(u64 dir, const std::string& name) const;
+    bool expiresNames() const { return expiresNames_; }
     // Takes the mount point away at once; `ended` comes when its last user has gone. On a thread that does
     // not serve: the kernel may send requests (dirty pages) and wait for them.
     void unmount();
@@ -83,7 +87,7 @@ private:
     const SessionOptions options_;
     fuse_session* se_ = nullptr;
     int device_ = -1; // ours, so that libfuse closing its own at unmount() changes nothing
-    bool overIoUring_ = false, offersKillPriv_ = false, offersParallel_ = false, directIo_ = false;
+    bool overIoUring_ = false, offersKillPriv_ = false, offersParallel_ = false, directIo_ = false, expiresNames_ = false;
     u64 initUnique_ = 0;
     std::size_t payload_ = 0; // the largest that a request or a reply can be, less its header
     std::vector<std::unique_ptr<Queue>> queues_;

@@ -47,12 +47,12 @@ void Admission::take(u64 token, const From& from, Lane lane, bool joins, net::Gr
     held_[token] = {from.connection, bytes};
     u64 hash = 0;
     if (joins && request.body.value.size() <= kMaxJoinedBody) {
-        const u64 seed = u64{request.group.value} << 1 | u64{from.server};
+        const u64 seed = (u64{request.group.value} << 1 | u64{from.server}) ^ request.client.value;
         hash = std::max<u64>(XXH3_64bits_withSeed(request.body.value.data(), request.body.value.size(), seed), 1);
         if (auto same = joinable_.find(hash); same != joinable_.end()) {
             Asked& first = same->second->asked;
             if (first.request.group == request.group && first.from_server == from.server &&
-                first.request.body.value == request.body.value) {
+                first.request.client == request.client && first.request.body.value == request.body.value) {
                 PROBE("a read joins another one that waits");
                 counters_.joined++;
                 first.also.push_back(token);

@@ -69,7 +69,7 @@ public:
 
     // Not empty: so much is waiting that this one, of so many bytes, is not taken now.
     std::optional<net::RetryAfter> refuse(const From& from, bool background, std::size_t bytes);
-    // Whatever refuse() says. `joins`: a read that depends on nothing but its group, its bytes and `from.server`.
+    // Whatever refuse() says. `joins`: a read that depends on nothing but its group, its client, its bytes and `from.server`.
     void take(u64 token, const From& from, Lane lane, bool joins, net::GroupRequest&& request, std::size_t bytes);
     void beginTurn() { turn_ = {}; }
     // The next one of this turn. `answers`: bytes in those of this turn.

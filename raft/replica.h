@@ -75,6 +75,7 @@ public:
 
     void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
         requests_.ask(now, token, from_server, std::move(request), std::move(also), out);
+        if (leading_ && rows_.machine().hasNews()) requests_.retryReads(now, out);
     }
     // Appends an entry if we lead. OutcomeUnknown: the replica went down meanwhile.
     Error propose(Moment now, Entry entry, Effects& out);

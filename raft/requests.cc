@@ -50,7 +50,7 @@ void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& 
     const store::Reader& rows = replica_.rows().reader();
     const std::string& body = request.body.value;
     const auto kind = body.empty() ? StateMachine::Class::kVolatile : machine.classify(body);
-    const bool seldom = from_server && kind == StateMachine::Class::kQuery;
+    const bool seldom = kind == StateMachine::Class::kQuery && (from_server || machine.routine(body));
     (void)replica_.step(now, Touch{seldom ? kServersAgeNs : kIdleAgeNs}, out);
     if (!replica_.leading()) return refuse(kUnread);
     const Time time = replica_.timeOf(now);

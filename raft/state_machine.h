@@ -106,6 +106,10 @@ public:
     virtual bool clientsMayAsk(std::string_view) const { return false; }
     // Is it of those that nobody waits for (garbage, sweeps, checks)? Such requests come last.
     virtual bool background(std::string_view) const { return false; }
+    // Do idle clients send this read? It does not make an idle group log its age.
+    virtual bool routine(std::string_view) const { return false; }
+    // Asked after each request. True: a read that waits may have an answer now, although nothing was applied.
+    virtual bool hasNews() { return false; }
     // The leader's check before it proposes, for what depends on more than state (receipts, the map).
     virtual Result<> admit(const store::Reader&, Time, const Command&) { return Ok{}; }
     virtual void apply(store::Transaction&, Time, const Command&, Outcome&) = 0;

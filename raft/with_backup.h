@@ -43,6 +43,8 @@ public:
     bool frees(std::string_view body) const override { return ours(body) || machine_->frees(body); }
     bool clientsMayAsk(std::string_view body) const override { return !ours(body) && machine_->clientsMayAsk(body); }
     bool background(std::string_view body) const override;
+    bool routine(std::string_view body) const override { return machine_->routine(body); }
+    bool hasNews() override { return machine_->hasNews(); }
     Result<> admit(const store::Reader&, Time, const Command&) override;
     void apply(store::Transaction&, Time, const Command&, Outcome&) override;
     std::optional<Answer> query(const store::Reader&, Time, const Command&, bool last) override;

@@ -9,19 +9,19 @@
 // owed or bad). A block that stops being referenced waits kSafeAge (replaced) or becomes a garbage row.
 #pragma once
 
+#include "core/data/generation.h"
 #include "shard/context.h"
 
 namespace skua::shard::contents {
 
-inline constexpr Generation kFirstGeneration{1}; // of every content; each edit counts up
-inline constexpr u32 kSpansInOpen = 64;          // that come with Open
-inline constexpr u32 kMostSpans = 1'024;         // in one answer of Spans
-inline constexpr u32 kSpansPerStep = 16;         // of a dying content
-inline constexpr u32 kMostReplaced = 16'384;     // spans that one edit may replace: TooLarge over it
-inline constexpr u64 kStagedFor = 24 * kHour;    // of age, after the last StageSpans; longer while reserved
+inline constexpr u32 kSpansInOpen = 64;       // that come with Open
+inline constexpr u32 kMostSpans = 1'024;      // in one answer of Spans
+inline constexpr u32 kSpansPerStep = 16;      // of a dying content
+inline constexpr u32 kMostReplaced = 16'384;  // spans that one edit may replace: TooLarge over it
+inline constexpr u64 kStagedFor = 24 * kHour; // of age, after the last StageSpans; longer while reserved
 // Less, if the client has asked for a reservation that lives less.
 constexpr u64 stagedFor(const ReservationRow& r) { return r.seconds ? r.seconds * kSecond : kStagedFor; }
-inline constexpr u32 kMostGarbage = 4'096;       // rows in one TakeGarbage, DoneGarbage, Fate, ReportBad
+inline constexpr u32 kMostGarbage = 4'096; // rows in one TakeGarbage, DoneGarbage, Fate, ReportBad
 
 // --- checks -----------------------------------------------------------------------------------------------
 // The leader's, before it proposes: every block that is there has a receipt by its service. Stale: the disk that gave one

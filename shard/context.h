@@ -36,7 +36,10 @@ struct Context {
     std::optional<OutboxKey> waits_for;  // the answer is for when this message has been taken
     std::vector<ShardId> sent;           // shards that got a new outbox row
     bool filed = false;                  // something is to be done later: perhaps earlier than all before
+    Wall decided{};                      // in a batch: when the client decided this operation
 
+    // The time that inodes get. Past versions and their retention always use the entry's time.
+    Wall stamp() const { return decided == Wall{} ? now.wall : decided; }
     Reading reading() const { return {rows, now, client, server, config, keys}; }
 };
 

@@ -1,5 +1,4 @@
 #include "shard/entries.h"
-#include <xxhash.h>
 #include "core/base/probe.h"
 #include "core/data/names.h"
 #include "shard/expiry.h"
@@ -14,7 +13,7 @@ namespace {
 Error show(Code code, const std::string& name) { return Error(code, "name " + name.substr(0, 120)); }
 
 // The directory changes with its entries.
-void touch(const Context& ctx, Dir& dir) { dir.row.mtime = dir.row.ctime = ctx.now.wall; }
+void touch(const Context& ctx, Dir& dir) { dir.row.mtime = dir.row.ctime = ctx.stamp(); }
 
 void gains(Dir& dir, InodeId target) {
     dir.row.directory->entries++;
@@ -34,7 +33,7 @@ void toPast(Context& ctx, const Dir& dir, const std::string& name, InodeId targe
     past.not_before = fate.not_before;
     past.filed = expiry::file(ctx, Due::at(fate.purge), ExpiryKind::kPastEntry, dir.id.value, ctx.now.wall.value, name);
     PastEntries::put(ctx.rows, pastKeyOf(dir.id, name, ctx.now.wall), past);
-    if (!target.isDirectory()) inodes::count(ctx, target, -1, 1, ctx.now.wall, hold);
+    if (!target.isDirectory()) inodes::count(ctx, target, -1, 1, ctx.stamp(), hold);
 }
 
 // The name names `target` from now on; what was there, if anything, was looked at.
@@ -56,8 +55,6 @@ Result<> checkTarget(const Context& ctx, InodeId target) {
 }
 
 } // namespace
-
-u64 hashOf(std::string_view name) { return XXH3_64bits(name.data(), name.size()) >> 2; }
 
 std::optional<Entry> visible(const store::Reader& rows, InodeId dir, const std::string& name) {
     auto entry = Entries::get(rows, keyOf(dir, name));

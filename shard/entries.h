@@ -8,17 +8,15 @@
 // The directory's row changes along: mtime, ctime, count of entries, nlink for subdirectories.
 #pragma once
 
+#include "core/data/name_order.h"
 #include "shard/context.h"
 
 namespace skua::shard::entries {
 
-// 62 bits of XXH3, so that hash + 3 is a cookie that the kernel takes for a positive number.
-u64 hashOf(std::string_view name);
-inline EntryKey keyOf(InodeId dir, const std::string& name) { return {dir, hashOf(name), name}; }
+inline EntryKey keyOf(InodeId dir, const std::string& name) { return {dir, hashOfName(name), name}; }
 inline PastEntryKey pastKeyOf(InodeId dir, const std::string& name, Wall until) {
-    return {dir, hashOf(name), name, wire::Newest::of(until)};
+    return {dir, hashOfName(name), name, wire::Newest::of(until)};
 }
-inline constexpr u64 kFirstCookie = 3; // 0 start, 1 ".", 2 ".."
 
 // What is there for everybody to see; none: nothing.
 std::optional<Entry> visible(const store::Reader&, InodeId dir, const std::string& name);

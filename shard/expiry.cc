@@ -40,6 +40,7 @@ void run(Context& ctx, const ExpiryKey& key, const Expiry& row) {
         case ExpiryKind::kRetiredService: return expire<ExpiryKind::kRetiredService>(ctx, key, row);
         case ExpiryKind::kUsedIds: return expire<ExpiryKind::kUsedIds>(ctx, key, row);
         case ExpiryKind::kLockSession: return expire<ExpiryKind::kLockSession>(ctx, key, row);
+        case ExpiryKind::kLeaseSession: return expire<ExpiryKind::kLeaseSession>(ctx, key, row);
         case ExpiryKind::kLateAnswer: return expire<ExpiryKind::kLateAnswer>(ctx, key, row);
     }
 }

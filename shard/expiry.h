@@ -47,6 +47,8 @@ void expire<ExpiryKind::kUsedIds>(Context&, const ExpiryKey&, const Expiry&);
 template <>
 void expire<ExpiryKind::kLockSession>(Context&, const ExpiryKey&, const Expiry&);
 template <>
+void expire<ExpiryKind::kLeaseSession>(Context&, const ExpiryKey&, const Expiry&);
+template <>
 void expire<ExpiryKind::kLateAnswer>(Context&, const ExpiryKey&, const Expiry&);
 
 // When what stops being visible now may be purged: retention by `policy`, and never within kSafeAge.

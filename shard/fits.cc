@@ -1,6 +1,7 @@
 // Fits: after a clock that was ahead, may a command have the real time? Past names and contents, and the lists of replaced
 // blocks, stand in the order of wall time. A command that would write among those that the wrong clock made gets the group's own
 // time instead, which is behind all of them.
+#include <algorithm>
 #include "shard/entries.h"
 #include "shard/state.h"
 
@@ -14,11 +15,10 @@ struct Question {
 
     bool name(InodeId dir, const std::string& name) const {
         bool latest = true;
-        PastEntries::scan(rows, PastNamePrefix{dir, entries::hashOf(name), name},
-                          [&](const PastEntryKey& key, const PastEntryRow&) {
-                              latest = key.until.wall() < now;
-                              return false;
-                          });
+        PastEntries::scan(rows, PastNamePrefix{dir, hashOfName(name), name}, [&](const PastEntryKey& key, const PastEntryRow&) {
+            latest = key.until.wall() < now;
+            return false;
+        });
         return latest;
     }
     bool contentOf(InodeId inode) const {
@@ -38,6 +38,10 @@ struct Question {
     }
 
     bool operator()(const Unlink& op) const { return name(op.dir, op.name); }
+    bool operator()(const RemoveDirHere& op) const { return name(op.dir, op.name); }
+    bool operator()(const CommitBatch& op) const {
+        return std::ranges::all_of(op.decisions, [&](const Decision& d) { return std::visit(*this, d.action); });
+    }
     bool operator()(const RenameHere& op) const { return name(op.to_dir, op.to_name); }
     bool operator()(const CommitFile& op) const { return op.commit_mode == CommitMode::kCreate || name(op.dir, op.name); }
     bool operator()(const SetContent& op) const { return contentOf(op.inode); }

@@ -114,7 +114,7 @@ Result<Inode> fresh(const Context& ctx, InodeId id, InodeType type, u32 mode, u3
     row.uid = uid;
     row.gid = gid;
     row.nlink = type == InodeType::kDirectory ? 2 : 1;
-    row.atime = row.mtime = row.ctime = row.birth = ctx.now.wall;
+    row.atime = row.mtime = row.ctime = row.birth = ctx.stamp();
     return row;
 }
 
@@ -140,7 +140,7 @@ Result<> addLink(const Context& ctx, Inode& row) {
     if (row.nlink <= 0) return Error(Code::NotFound, "it was removed");
     if (row.nlink >= static_cast<i32>(kMaxLinks)) return Code::TooManyLinks;
     row.nlink++;
-    row.ctime = ctx.now.wall;
+    row.ctime = ctx.stamp();
     return Ok{};
 }
 

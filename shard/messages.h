@@ -497,10 +497,13 @@ struct MakeDirHere {
     ReservationId reservation;
     InodeId inode;
     u32 mode = 0, uid = 0, gid = 0;
-    FIELDS(dir, name, reservation, inode, mode, uid, gid)
+    // The token of the session that wants a lease on it (shard/leases.h), or 0. The value of `inode` begins a new session.
+    u64 lease = 0;
+    FIELDS(dir, name, reservation, inode, mode, uid, gid, lease)
     struct Reply {
         Attributes attributes;
-        FIELDS(attributes)
+        bool leased = false;
+        FIELDS(attributes, leased)
     };
 };
 // Of an empty directory in the shard of its parent. NotSupported: it is in another one, ask the coordinator.
@@ -651,6 +654,88 @@ struct AbandonBlocks {
     using Reply = Done;
 };
 
+// --- watches and leases ----------------------------------------------------------------------------------
+
+enum class NoticeKind : u8 {
+    kInode = 0,     // the attributes, the content or the extended attributes of `inode` have changed
+    kBareInode = 1, // the same, and the inode has no extended attributes now
+    kName = 2,      // `name` in the directory `inode` refers to `target` now (0: to nothing)
+    kRecall = 3,    // another client needs the leased directory `inode`
+};
+struct Notice {
+    NoticeKind kind{};
+    InodeId inode;
+    std::string name;
+    InodeId target;
+    FIELDS(kind, inode, name, target)
+    friend auto operator<=>(const Notice&, const Notice&) = default;
+};
+// A long poll for changes of what this client has looked at (shard/watchers.h).
+struct Watch {
+    MESSAGE(27, Watch)
+    u64 cursor = 0; // from the last reply; 0 at first
+    FIELDS(cursor)
+    struct Reply {
+        u64 cursor = 0;
+        bool gap = false; // notices may be missing, so the client must drop all that it has cached from this shard
+        std::vector<Notice> notices;
+        FIELDS(cursor, gap, notices)
+    };
+};
+
+// Ends the lease on one directory.
+struct ReturnLease {
+    MESSAGE(1, ReturnLease)
+    InodeId dir;
+    FIELDS(dir)
+    using Reply = Done;
+};
+using LeasedAction = std::variant<ReturnLease, CommitFile, EditContent, SetAttr, Symlink, MakeDirHere, RemoveDirHere, Unlink,
+                                  RenameHere, LinkHere>;
+struct Decision {
+    Wall at; // by the client's clock; inodes get this time, because programs have seen it already
+    LeasedAction action;
+    FIELDS(at, action)
+};
+inline constexpr std::size_t kMostDecisions = 256; // in one batch
+// What the holder of leases has decided, in order. The shard applies all of it or nothing, and extends the session. A batch has
+// no blocks, and removes or replaces each name at most once. LockLost: the session has ended.
+struct CommitBatch {
+    MESSAGE(92, CommitBatch)
+    SINCE(4)
+    u64 session = 0;
+    u64 number = 0; // from 1, without gaps; a repeat of the last batch changes nothing
+    std::vector<Decision> decisions;
+    FIELDS(session, number, decisions)
+    using Reply = Done;
+};
+// Ends a session and all its leases. The leader proposes this for an expired session that is in another client's way.
+struct EndLeases {
+    MESSAGE(93, EndLeases)
+    SINCE(4)
+    u64 session = 0;
+    FIELDS(session)
+    using Reply = Done;
+};
+
+// Calls `visit` with each inode that a request to a shard or to the coordinator names.
+template <class Op, class Visit>
+void eachInodeOf(const Op& op, Visit&& visit) {
+    if constexpr (requires { op.dir; }) visit(op.dir);
+    if constexpr (requires { op.from_dir; }) visit(op.from_dir);
+    if constexpr (requires { op.to_dir; }) visit(op.to_dir);
+    if constexpr (requires { op.moved; }) visit(op.moved);
+    if constexpr (requires { op.inode; }) visit(op.inode);
+    if constexpr (requires { op.action; }) std::visit([&](const auto& action) { eachInodeOf(action, visit); }, op.action);
+}
+// The name that gets a past version if the decision removes or replaces something.
+inline std::optional<std::pair<InodeId, std::string>> nameEndedBy(const Decision& decision) {
+    if (const auto* op = std::get_if<Unlink>(&decision.action)) return std::pair(op->dir, op->name);
+    if (const auto* op = std::get_if<RemoveDirHere>(&decision.action)) return std::pair(op->dir, op->name);
+    if (const auto* op = std::get_if<RenameHere>(&decision.action)) return std::pair(op->to_dir, op->to_name);
+    return std::nullopt;
+}
+
 // --- between shards (servers only) ----------------------------------------------------------------------
 
 // What one shard's log asks of another's, in order, exactly once (the outbox).
@@ -707,13 +792,13 @@ struct Delivered {
     using Reply = Done;
 };
 
-using Request =
-    std::variant<Lookup, GetAttr, ReadDir, Open, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions, PastContents,
-                 ListPast, Fate, ServiceContents, TakeGarbage, Usage, Check, GetPolicy, CheckTotals, OpenNamed, Endangered,
-                 TakeRepairs, GetRepairs, TakeMoves, GetMoves, GetLock, ReserveIds, KeepReservation, StageSpans, CommitFile,
-                 SetContent, EditContent, SetAttr, SetXattr, RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere,
-                 MakeDirHere, RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock, ReportBad,
-                 DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, Deliver, Step, Purge, Delivered>;
+using Request = std::variant<Lookup, GetAttr, ReadDir, Open, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
+                             PastContents, ListPast, Fate, ServiceContents, TakeGarbage, Usage, Check, GetPolicy, CheckTotals,
+                             OpenNamed, Endangered, TakeRepairs, GetRepairs, TakeMoves, GetMoves, GetLock, Watch, ReserveIds,
+                             KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr, RemoveXattr,
+                             Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
+                             RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock, ReportBad, DoneGarbage, RetireService,
+                             AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step, Purge, Delivered>;
 
 // Format's config.
 struct ShardConfig {

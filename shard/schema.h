@@ -18,6 +18,7 @@
 //   l  inode                            LocksRow                locks.cc
 //   L  client                           LockSessionRow          locks.cc
 //   M  client session inode             Nothing                 locks.cc
+//   K  token                            LeaseSessionRow         leases.cc
 //   x  scale time kind id extra name    Expiry                  expiry.cc
 //   g  service block                    Nothing                 contents.cc
 //   q  shard number                     OutboxRow               outbox.cc
@@ -68,8 +69,9 @@ struct Inode {
     u64 device = 0;
     std::vector<Xattr> xattrs; // by name
     bool apart = false;        // the current content's bytes are in a SmallRow
+    u64 lease = 0;             // of a directory: the session that holds its lease, as long as that session has a row
     FIELDS(mode, uid, gid, nlink, pins, atime, mtime, ctime, birth, size, stored, content, generation, inline_bytes, directory,
-           target, device, xattrs, apart)
+           target, device, xattrs, apart, lease)
     GROWN(4, 18)
 };
 struct InodeKey {
@@ -89,7 +91,7 @@ struct Entry {
 };
 struct EntryKey {
     InodeId dir;
-    u64 hash = 0; // entries::hashOf(name)
+    u64 hash = 0; // hashOfName(name)
     std::string name;
     FIELDS(dir, hash, name)
 };
@@ -123,6 +125,7 @@ enum class ExpiryKind : u8 {
     kRetiredService = 10, // id service                       its garbage rows are removed in bounded steps
     kUsedIds = 11,        // id reservation                   what an ended one had used, likewise
     kLockSession = 12,    // id client, extra begun           its locks are removed in bounded steps
+    kLeaseSession = 13,   // id token
 };
 // Keys must be unique: whoever files under a time that may come twice puts what differs into id, extra, name.
 struct ExpiryKey {
@@ -353,6 +356,21 @@ struct LockedFilePrefix {
     FIELDS(client, session)
 };
 using LockedFiles = store::Table<'M', LockedFileKey, Nothing>;
+
+// --- leases on directories -------------------------------------------------------------------------------------------
+
+struct LeaseSessionKey {
+    u64 token = 0;
+    FIELDS(token)
+};
+struct LeaseSessionRow {
+    ClientId client;
+    Age until;
+    u64 batches = 0; // the number of the last one that was applied
+    Due filed;       // its expiry row
+    FIELDS(client, until, batches, filed)
+};
+using LeaseSessions = store::Table<'K', LeaseSessionKey, LeaseSessionRow>;
 
 // --- between shards ------------------------------------------------------------------------------------------------
 

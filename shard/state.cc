@@ -8,6 +8,7 @@
 #include "raft/levels.h"
 #include "shard/expiry.h"
 #include "shard/inodes.h"
+#include "shard/leases.h"
 #include "shard/ops/apply.h"
 #include "shard/outbox.h"
 
@@ -50,6 +51,27 @@ raft::Answer run(Context& ctx, const Op& op) {
     }
 }
 
+// A mount may cache the answer to this read.
+template <class Op>
+void noteLook(Watchers& watchers, ClientId client, const Op& op, const Result<typename Op::Reply>& reply) {
+    const auto looked = [&](InodeId inode) { watchers.looked(client, inode); };
+    eachInodeOf(op, looked);
+    if (!reply) return;
+    if constexpr (std::is_same_v<Op, Lookup>) looked(reply->inode);
+    if constexpr (std::is_same_v<Op, GetAttr>) std::ranges::for_each(op.inodes, looked);
+    if constexpr (std::is_same_v<Op, ReadDir>) std::ranges::for_each(reply->entries, looked, &DirEntry::inode);
+}
+
+// A full disk must not keep a holder from returning leases, or from removing files.
+bool onlyFrees(std::string_view batch) {
+    Request request;
+    if (!wire::decode(batch, request)) return false;
+    return std::ranges::all_of(std::get<CommitBatch>(request).decisions, [](const Decision& d) {
+        return std::holds_alternative<ReturnLease>(d.action) || std::holds_alternative<Unlink>(d.action) ||
+               std::holds_alternative<RemoveDirHere>(d.action);
+    });
+}
+
 } // namespace
 
 const ShardConfig* Shard::config(const store::Reader& rows) {
@@ -65,8 +87,11 @@ raft::StateMachine::Class Shard::classify(std::string_view body) const {
 bool Shard::frees(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
     return is(Unlink::kTag, RemoveDirHere::kTag, PurgeNow::kTag, RemoveXattr::kTag, SetPolicy::kTag, KeepReservation::kTag,
-              Hold::kTag, SetLock::kTag, KeepLocks::kTag);
+              Hold::kTag, SetLock::kTag, KeepLocks::kTag, EndLeases::kTag) ||
+           (is(CommitBatch::kTag) && onlyFrees(body));
 }
+
+bool Shard::routine(std::string_view body) const { return net::isOneOf<Watch, Usage>(body); }
 
 bool Shard::background(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
@@ -82,11 +107,25 @@ bool Shard::clientsMayAsk(std::string_view body) const {
         return !wire::decode(body, request) || std::get<SetPolicy>(request).dir != kRoot;
     }
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
-                        PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock>(
-               body) ||
+                        PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
+                        Watch>(body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
-                        RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks>(body);
+                        RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases>(
+               body);
+}
+
+Result<> Shard::recallLeases(const Reading& reading, const Request& request) {
+    const auto held = leases::inTheWay(reading, request);
+    if (!held) return Ok{};
+    if (leading_) {
+        leading_->watchers.tell(held->session.client, {NoticeKind::kRecall, held->dir, {}, {}});
+        leading_->recalled = true;
+        if (held->session.until <= reading.now.age) leading_->expired_leases.insert(held->token);
+    }
+    return Error(Code::Busy,
+                 "the mount that made this directory has not returned its lease yet; if that mount has failed, the lease ends "
+                 "within 30 seconds");
 }
 
 Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Command& command) {
@@ -96,6 +135,7 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
     const ShardConfig* c = config(rows);
     if (!c) return kNotFormatted;
     const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get()};
+    TRY_OK(recallLeases(reading, request));
     return std::visit(
         [&]<class Op>(const Op& op) -> Result<> {
             TRY_OK(checkSender<Op>(command.server, command.own));
@@ -111,15 +151,21 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
         request);
 }
 
-std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time now, const raft::Command& command, bool) {
+std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time now, const raft::Command& command, bool last) {
     Request request;
     if (!wire::decode(command.body, request)) return raft::Answer{kUndecodable, {}};
     const ShardConfig* c = config(rows);
     if (!c) return raft::Answer{kNotFormatted, {}};
     const Reading reading{rows, now, command.client, command.server, *c, keys_};
+    if (auto unleased = recallLeases(reading, request); !unleased) return raft::Answer{unleased.error(), {}};
     return std::visit(
-        [&]<class Op>(const Op& op) -> raft::Answer {
-            if constexpr (std::is_same_v<Op, CheckTotals>) {
+        [&]<class Op>(const Op& op) -> std::optional<raft::Answer> {
+            if constexpr (std::is_same_v<Op, Watch>) {
+                if (!leading_) return raft::Answer{Error(Code::Unavailable, "this server does not lead the shard"), {}};
+                const auto reply = leading_->watchers.poll(command.client, op, now.age, last);
+                if (!reply) return std::nullopt;
+                return raft::answerOf(*reply);
+            } else if constexpr (std::is_same_v<Op, CheckTotals>) {
                 auto reply = read<Op>(reading, op);
                 if (reply && leading_) reply->changes = leading_->changes;
                 return raft::answerOf(reply);
@@ -130,17 +176,20 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
             } else if constexpr (std::is_same_v<Op, TakeRepairs>) {
                 TakeRepairs::Reply reply;
                 if (leading_ && disks_) reply.repairs = leading_->repairs.take(rows, *disks_, op, now.age);
-                return {{}, wire::encode(reply)};
+                return raft::Answer{{}, wire::encode(reply)};
             } else if constexpr (std::is_same_v<Op, TakeMoves>) {
                 TakeMoves::Reply reply;
                 if (leading_ && disks_) reply = leading_->repairs.takeMoves(rows, *disks_, op, now.age);
-                return {{}, wire::encode(reply)};
+                return raft::Answer{{}, wire::encode(reply)};
             } else if constexpr (std::is_same_v<Op, GetMoves>) {
                 GetMoves::Reply reply;
                 if (leading_) leading_->repairs.fill(reply, now.age);
-                return {{}, wire::encode(reply)};
-            } else if constexpr (Op::kTag < kFirstLogged) return raft::answerOf(read<Op>(reading, op));
-            else return {Error(Code::Invalid, "a write is not a read"), {}};
+                return raft::Answer{{}, wire::encode(reply)};
+            } else if constexpr (Op::kTag < kFirstLogged) {
+                const auto reply = read<Op>(reading, op);
+                if (leading_) noteLook(leading_->watchers, command.client, op, reply);
+                return raft::answerOf(reply);
+            } else return raft::Answer{Error(Code::Invalid, "a write is not a read"), {}};
         },
         request);
 }
@@ -157,6 +206,11 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
         return;
     }
     Context ctx{rows, now, command.client, command.request, command.server, command.own, *c, keys_, outcome.late, {}, {}};
+    // The leader may have admitted it before the lease was granted.
+    if (leases::inTheWay(ctx.reading(), request)) {
+        outcome.answer = raft::Answer{Error(Code::Locked, "another client has a lease on this directory"), {}};
+        return;
+    }
     raft::Answer answer = std::visit([&](const auto& op) { return run(ctx, op); }, request);
     const bool done = answer.error.code == Code::Ok;
     // A step's refusal is remembered by its row (ops/step.cc undid the rest).
@@ -169,6 +223,7 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
     }
     if (leading_) {
         leading_->changes++;
+        if (done) leading_->watchers.wrote(command.client, rows);
         leading_->writers.note(command.client, now.age);
         for (ShardId to : ctx.sent) leading_->sending[to].more = true;
         const bool purged = std::holds_alternative<Purge>(request);
@@ -220,13 +275,15 @@ void Shard::raiseNumbers(store::Transaction& rows) {
         return true;
     });
     for (const LockSessionKey& key : sessions) LockSessions::erase(rows, key);
+    leases::endAll(rows);
     Raised::put(rows, {}, {Generation{Raised::get(rows, {}).value_or(RaisedRow{}).least.value + kRaisedGenerations}});
 }
 
 // --- what only a leader does ---------------------------------------------------------------------------------
 
-void Shard::started(const store::Reader& rows, raft::Time now, raft::Leader&) {
+void Shard::started(const store::Reader& rows, raft::Time now, raft::Leader& leader) {
     leading_.emplace();
+    leading_->watchers = Watchers(leader.random().next());
     leading_->changes = now.wall.value;
     std::vector<std::pair<ShardId, u64>> heads;
     OutboxHeads::scan(rows, OnlyKey{}, [&](const ShardKey& key, const OutboxHead& head) {
@@ -250,6 +307,8 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     if (!leading_) return;
     purgeWhatIsDue(rows, now, leader);
     sendOutbox(rows, now, leader);
+    leading_->watchers.forgetOld(now.age);
+    for (const u64 token : std::exchange(leading_->expired_leases, {})) leader.propose(wire::encode(Request(EndLeases{token})));
     if (!disks_) return;
     leading_->repairs.look(rows, *disks_, now.age);
     for (const BlockServiceId disk : leading_->repairs.toRetire(rows, *disks_, now.age))

@@ -9,12 +9,14 @@
 #include <map>
 #include <memory>
 #include <set>
+#include <utility>
 #include "core/net/keys.h"
 #include "raft/state_machine.h"
 #include "shard/disks.h"
 #include "shard/expiry.h"
 #include "shard/repairs.h"
 #include "shard/schema.h"
+#include "shard/watchers.h"
 #include "shard/writers.h"
 
 namespace skua::shard {
@@ -39,6 +41,9 @@ struct Leading {
     u64 changes = 0;
     Repairs repairs;
     Writers writers;
+    Watchers watchers;
+    bool recalled = false;        // since hasNews() was asked
+    std::set<u64> expired_leases; // sessions that are in somebody's way
 };
 
 class Shard final : public raft::StateMachine {
@@ -50,6 +55,8 @@ public:
     Class classify(std::string_view body) const override;
     bool frees(std::string_view body) const override;
     bool background(std::string_view body) const override;
+    bool routine(std::string_view body) const override;
+    bool hasNews() override { return leading_ && std::exchange(leading_->recalled, false); }
     bool clientsMayAsk(std::string_view body) const override;
     Result<> admit(const store::Reader&, raft::Time, const raft::Command&) override;
     void apply(store::Transaction&, raft::Time, const raft::Command&, raft::Outcome&) override;
@@ -67,6 +74,8 @@ public:
 
 private:
     const ShardConfig* config(const store::Reader&);
+    // Busy: the request has to wait for the end of a lease, and the holder is told.
+    Result<> recallLeases(const Reading&, const Request&);
     void purgeWhatIsDue(const store::Reader&, raft::Time, raft::Leader&);
     void deliver(const OutboxKey& key, const OutboxMessage& message, bool nothing_before, raft::Leader& leader);
     void sendOutbox(const store::Reader&, raft::Time, raft::Leader&);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "core/data/generation.h"
 #include "raft/with_backup.h"
+#include "shard/leases.h"
 #include "shard/reservations.h"
 
 namespace skua::shard {
@@ -34,6 +35,7 @@ void raise(store::Transaction& rows, u64 seconds) {
     const u64 reservations = counters.last_reservation + (u64{1} << 20) + seconds * kReservationsEachSecond;
     counters.last_reservation = static_cast<u32>(std::min<u64>(reservations, reservations::kLastCounted));
     Counters::put(rows, {}, counters);
+    leases::endAll(rows);
     const u64 least = Raised::get(rows, {}).value_or(RaisedRow{}).least.value;
     Raised::put(rows, {}, {Generation{least + (1 + seconds) * kRaisedGenerations}});
 }

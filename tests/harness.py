@@ -83,6 +83,18 @@ def require_mount():
     raise Skip("no usable /dev/fuse")
 
 
+def driver(point):
+    """The process that serves a mount."""
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        try:
+            words = open(f"/proc/{pid}/cmdline", "rb").read().split(b"\0")
+        except OSError:
+            continue
+        if words[0].endswith(b"skua-fuse") and point.encode() in words:
+            return int(pid)
+    raise AssertionError(f"no driver serves {point}")
+
+
 class Cluster:
     def __init__(self, disks=8, shards=4, replicas=1, directory=None, up=True, options=(), build=BUILD):
         self.build = build
@@ -123,6 +135,13 @@ class Cluster:
         assert done.stdout, done.stderr
         return json.loads(done.stdout)
 
+    def wait_for_level(self):
+        """A new cluster reaches the newest level some seconds after its start."""
+        def reached():
+            now = json.loads(self.skua("admin", "upgrade", "--json", check=False).stdout or "{}")
+            return now and now["level"] == now["newest"] and not now["under_way"]
+        wait_for(reached, 60, "the newest level")
+
     def status_text(self):
         return self.skua("status", check=False).stdout.decode()
 
@@ -153,6 +172,13 @@ class Cluster:
         os.makedirs(self.mounted, exist_ok=True)
         self.skua("mount", self.mounted, *options)
         return self.mounted
+
+    def another_mount(self, *options):
+        """Each call makes a new mount with these -o options. `cluster down` unmounts them."""
+        require_mount()
+        point = tempfile.mkdtemp(prefix="mnt-", dir=self.scratch)
+        self.skua("mount", point, "-o", ",".join(options) or "defaults")
+        return point
 
     def unmount(self):
         if self.mounted:

@@ -171,6 +171,7 @@ std::vector<MountPoint> mountsOf(const LocalCluster& keeper) {
         m.name = name;
         m.point = firstLine(keeper.path("run/" + name + ".point"));
         if (equals != line.npos) m.transport = line.substr(equals + 10);
+        m.lost = firstLine(keeper.path("run/" + name + ".lost"));
         std::istringstream waiting(keeper.running(name) ? readWhole(keeper.path("run/" + name + ".waiting")) : "");
         for (MountPoint::Waiting w; waiting >> w.since >> std::ws && std::getline(waiting, w.what, ':');) { // fuse/waiting.h
             std::getline(waiting >> std::ws, w.which);

@@ -13,6 +13,7 @@ namespace skua::cli {
 struct MountPoint {
     std::string name, point;
     std::string transport; // "io_uring" or "dev_fuse", as the driver said
+    std::string lost;      // names the files that the driver could not commit
     struct Waiting {
         u64 since = 0;           // Unix time, s
         std::string what, which; // "disks", "disk 2 (blocks-2)"

@@ -282,7 +282,8 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     for (const auto& m : mounts) {
         std::string waiting;
         for (const auto& w : m.waiting) waiting += (waiting.empty() ? "" : "; ") + w.which;
-        out["mounts"].push_back({{"name", m.name}, {"point", m.point}, {"transport", m.transport}, {"waiting", waiting}});
+        out["mounts"].push_back(
+            {{"name", m.name}, {"point", m.point}, {"transport", m.transport}, {"waiting", waiting}, {"lost", m.lost}});
     }
     out["troubles"] = nlohmann::json::array();
     for (const Trouble& t : troubles) out["troubles"].push_back({{"server", t.server}, {"text", t.text}});
@@ -330,6 +331,7 @@ std::string mountsText(const std::string& config, const std::vector<MountPoint>&
         if (details)
             text += fmt::format("mount at {}: requests by {}\n", m.point,
                                 m.transport == "io_uring" ? "FUSE over io_uring" : "/dev/fuse");
+        if (!m.lost.empty()) text += fmt::format("mount at {}: {}\n", m.point, m.lost);
         const auto now = static_cast<u64>(std::time(nullptr));
         for (const auto& w : m.waiting)
             text += fmt::format("programs that use {} have been waiting for {} for {} s: {}\n", m.point, w.what,

@@ -156,6 +156,7 @@ Task<Result<std::string>> GroupCaller::attempts(GroupId group, const std::string
     GroupRequest request;
     request.group = group;
     request.body.value = body;
+    if (signsReads_) request.client = client_;
     Wait wait(*this, group);
     if (id.value != 0) {
         CO_TRY(request.base, co_await freshAge(group, deadline, wait));
@@ -197,7 +198,7 @@ Task<Result<std::string>> GroupCaller::attempts(GroupId group, const std::string
             co_return Error(Code::Unavailable, why.detail);
         }
         if (why.code != Code::Busy) {
-            wait.goesOn();
+            if (!sent.waits) wait.goesOn(); // no program waits for a long poll
             least_ns = std::max(least_ns, wait.pause());
         }
         co_await backOff(attempt, least_ns);

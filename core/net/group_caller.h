@@ -96,6 +96,8 @@ public:
     // Told when a request has waited for a group for five seconds, and when none does any more. Busy is no such wait.
     void setWaiting(std::function<void(GroupId, bool)> told) { waitingTold_ = std::move(told); }
 
+    // From now on reads carry the client's id, which watches and leases need. Servers merge equal reads only of one id.
+    void signReads() { signsReads_ = true; }
     ClientId client() const { return client_; }
     void setLimits(CallerLimits limits) { limits_ = limits; }
     const CallerLimits& limits() const { return limits_; }
@@ -125,7 +127,7 @@ private:
     Random random_;
     CallerLimits limits_;
     u64 lastRequest_ = 0, repeats_ = 0;
-    bool ending_ = false;
+    bool ending_ = false, signsReads_ = false;
     std::set<u64> unanswered_;
     std::map<u32, Heard> heard_;    // by group
     std::map<u32, Address> leader_; // by group: who answered last

@@ -44,7 +44,7 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     o.blob_file_size = 64u << 20;
     o.blob_compression_type = rocksdb::kLZ4Compression;
     o.enable_blob_garbage_collection = true;
-    o.blob_garbage_collection_age_cutoff = 0.5;
+    o.blob_garbage_collection_age_cutoff = 0.25;
     o.blob_garbage_collection_force_threshold = 0.5; // what was removed gives its room back, though nothing else is written
     o.avoid_flush_during_shutdown = true;            // the log has it; stopping is quick
     rocksdb::BlockBasedTableOptions table;

@@ -11,15 +11,13 @@ namespace skua::fuse {
 
 namespace {
 
-bool ours(const Node& node) { return node.pending || node.dropped; }
-
 Task<> getattr(Mount& mount, Request request, NodePtr node, u64 handle) {
     Result<> heard = Ok{};
     const LockUser user{handle, request.pid()};
     if (handle != 0) heard = co_await checkLocks(mount, node, user); // the kernel may be about to read its pages
     if (heard) heard = co_await mount.refresh(node);
     if (!heard) request.fail(heard.error());
-    else request.attr(mount.statOf(*node), node->attributes.birth, ours(*node) ? mount.options.attr_timeout : mount.fresh(*node));
+    else request.attr(mount.statOf(*node), node->attributes.birth, mount.caches.attributeTimeout(*node));
     co_return Ok{};
 }
 
@@ -85,7 +83,7 @@ Task<Result<>> apply(Mount& mount, NodePtr node, Change change, uid_t uid) {
     if (change.takes_privileges && !chown) { CO_TRY_OK(co_await dropPrivileges(mount, node, change.caller)); }
     const shard::SetAttr set = requestOf(change, *node);
     if ((change.which & FUSE_SET_ATTR_SIZE) && !node->directory()) {
-        if (change.handle != 0 && hasLostLock(mount, *node, {change.handle, change.caller.pid}))
+        if (change.handle != 0 && hasLostLock(mount, *node, {change.handle, change.caller.pid, true}))
             co_return Error(Code::LockLost, "this program's lock was lost");
         node->handles++; // so that its content stays
         auto done = co_await resize(mount, node, static_cast<u64>(change.to.st_size), change.handle == 0);
@@ -115,9 +113,12 @@ Task<> setattr(Mount& mount, Request request, NodePtr node, Change change) {
     } else {
         done = co_await checkNamesUnlessOpen(mount, node, request.pid());
     }
+    // A new name that is committed afterwards would change the time again.
+    if (node->directory() && (change.which & FUSE_SET_ATTR_MTIME) && mount.nodes.anyPendingIn(node->id))
+        co_await mount.closes.earlier();
     if (done) done = co_await apply(mount, node, change, request.uid());
     if (!done) request.fail(done.error());
-    else request.attr(mount.statOf(*node), mount.options.attr_timeout);
+    else request.attr(mount.statOf(*node), mount.caches.attributeTimeout(*node));
     mount.nodes.release(node);
     co_return Ok{};
 }

@@ -30,9 +30,14 @@ bool commitsNow(const Mount& mount, FileHandle& handle, pid_t pid) {
 }
 
 // Nobody waits for it; its error waits for fsync.
-Task<> publishLater(Mount& mount, NodePtr node) {
-    (void)co_await mount.publish(node);
-    mount.closing.release();
+Task<> publishLater(Mount& mount, NodePtr node, u64 close) {
+    const auto done = co_await mount.publish(node);
+    if (!done) {
+        node->incomplete = done.error();
+        mount.closes.failed(done.error());
+        if (const NodePtr dir = mount.nodes.find(node->dir)) dir->lostBytes = done.error();
+    }
+    mount.closes.end(close);
     co_return Ok{};
 }
 
@@ -55,7 +60,7 @@ Task<> flushOfKilled(Mount& mount, Request request, NodePtr node) {
 // What was given up meanwhile is told by each of them.
 void answer(Request& request, const NodePtr& node, const Result<>& done) {
     if (done && node->lostBytes.code == Code::Ok) request.ok();
-    else node->told = request.fail(done ? node->lostBytes : done.error());
+    else node->told = request.fail(node->lostBytes.code != Code::Ok ? node->lostBytes : done.error());
 }
 
 Task<> flush(Mount& mount, Request request, NodePtr node, bool commit, bool writes) {
@@ -65,13 +70,12 @@ Task<> flush(Mount& mount, Request request, NodePtr node, bool commit, bool writ
         co_return Ok{};
     }
     if (mount.options.async_close) {
-        auto turn = mount.closing.acquire();
-        co_await turn;
-        mount.start(publishLater(mount, node));
-        request.ok();
+        const u64 close = co_await mount.closes.begin();
+        mount.start(publishLater(mount, node, close));
+        answer(request, node, Ok{});
         co_return Ok{};
     }
-    auto done = co_await mount.publish(node);
+    auto done = co_await mount.makeDurable(node);
     answer(request, node, done);
     co_return Ok{};
 }
@@ -102,7 +106,8 @@ Task<> flushLocked(Mount& mount, Request request, NodePtr node, u64 owner, bool 
 }
 
 Task<> fsync(Mount& mount, Request request, NodePtr node) {
-    auto done = co_await mount.publish(node);
+    auto done = co_await mount.makeDurable(node);
+    if (done && node->incomplete.code != Code::Ok) done = node->incomplete;
     answer(request, node, done);
     co_return Ok{};
 }
@@ -134,7 +139,10 @@ void onFlush(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     FileHandle& handle = handleOf(fi);
     Request request(mount, req);
     const NodePtr node = handle.node;
-    const bool anything = handle.writes() && (node->pending || node->content->dirty() || node->anyDeferred());
+    // In a leased directory, O_EXCL has not waited for the shard.
+    const bool decided =
+        node->exclusive && !mount.options.async_close && !mount.client.metadata.leases().settled(node->id.shard());
+    const bool anything = handle.writes() && (decided || node->pending || node->content->dirty() || node->anyDeferred());
     const bool commit = anything && commitsNow(mount, handle, request.pid());
     handle.lockOwners.erase(fi->lock_owner);
     if (mayHaveLocks(mount, *node, LockKind::kRange, fi->lock_owner)) {

@@ -85,7 +85,7 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
         request.fail(EFBIG);
         co_return Ok{};
     }
-    const LockUser user{handle, request.pid()};
+    const LockUser user{handle, request.pid(), true};
     auto ready = co_await checkLocks(mount, node, user);
     if (ready) ready = co_await node->content->ensureBase();
     // The kernel does not mark these requests.
@@ -130,7 +130,7 @@ void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t o
     what.from_cache = fi->writepage;
     what.append = handleOf(fi).appends() && !fi->writepage;
     Request request(mount, req);
-    what.user = {handleOf(fi).number, request.pid()};
+    what.user = {handleOf(fi).number, request.pid(), true};
     mount.start(write(mount, std::move(request), handleOf(fi).node, what));
 }
 

@@ -10,6 +10,7 @@ namespace skua::fuse {
 namespace {
 
 constexpr u32 kPageOfNames = 1000;
+constexpr u64 kListingLasts = 10 * kSecond;
 constexpr std::size_t kDots = 2;
 constexpr std::size_t kNamesKept = 20'000; // behind the one that is listed, at least half of it
 
@@ -36,7 +37,7 @@ void begin(Mount& mount, DirHandle& handle, InodeId parent) {
 }
 
 Task<Result<>> more(Mount& mount, DirHandle& handle, bool attributes) {
-    const u64 tick = mount.nodes.tick();
+    const u64 tick = mount.nodes.tick(), asked = mount.clock.now().value;
     CO_TRY(auto page, co_await mount.client.metadata.readDir(handle.node->id, handle.cookie, kPageOfNames, attributes));
     for (auto& entry : page.entries) {
         handle.cookie = std::max(handle.cookie, entry.cookie);
@@ -45,7 +46,7 @@ Task<Result<>> more(Mount& mount, DirHandle& handle, bool attributes) {
         }
         if (Whiteout::hidden(entry)) continue;
         if (!handle.ours.contains(entry.name))
-            handle.items.push_back({std::move(entry.name), entry.inode, entry.attributes, tick});
+            handle.items.push_back({std::move(entry.name), entry.inode, entry.attributes, tick, asked});
     }
     handle.end = page.end || page.entries.empty();
     co_return Ok{};
@@ -77,14 +78,18 @@ bool add(Mount& mount, Request& request, const DirHandle& handle, std::size_t in
     const bool dots = item.name == "." || item.name == "..";
     // Attributes that are older than what was changed here are not told; nor names of a changed directory; nor attributes of a
     // file that is open: it may have been heard of since.
-    const bool fresh =
-        item.attributes && item.tick > handle.node->changed && (!node || (item.tick > node->changed && node->handles == 0));
+    // After a notice of any change in their shards, the kernel has to look them up one by one, too.
+    const bool unchanged =
+        item.tick > std::max(mount.caches.lastNotice(item.inode.shard()), mount.caches.lastNotice(handle.node->id.shard())) &&
+        mount.clock.now().value < item.at + kListingLasts;
+    const bool fresh = unchanged && item.attributes && item.tick > handle.node->changed &&
+                       (!node || (item.tick > node->changed && node->handles == 0));
     const bool ours = node && node->pending && node->dir == handle.node->id && node->name == item.name;
     if (!dots && (fresh || ours)) {
         if (ours) node->lookups++;
         else {
             node = mount.nodes.looked(item.inode, *item.attributes, handle.node->id, item.name);
-            node->heardAt = 0; // that may have been a while ago
+            node->heardAt = item.at;
         }
         e = mount.entryOf(*node);
     }
@@ -142,8 +147,10 @@ Task<> release(Request request, DirHandle* handle, Mount& mount) {
     co_return Ok{};
 }
 
-Task<> fsyncdir(Mount& mount, Request request, InodeId dir) {
-    auto done = co_await mount.publishNames(dir);
+Task<> fsyncdir(Mount& mount, Request request, NodePtr dir) {
+    co_await mount.closes.earlier();
+    auto done = co_await mount.publishNames(dir->id);
+    if (dir->lostBytes.code != Code::Ok) done = std::exchange(dir->lostBytes, Error());
     if (done) request.ok();
     else request.fail(done.error());
     co_return Ok{};
@@ -177,7 +184,7 @@ void onReleasedir(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
 }
 void onFsyncdir(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
-    mount.start(fsyncdir(mount, Request(mount, req), handleOf(fi).node->id));
+    mount.start(fsyncdir(mount, Request(mount, req), handleOf(fi).node));
 }
 
 } // namespace skua::fuse

@@ -7,65 +7,52 @@ namespace skua::fuse {
 
 namespace {
 
-// Answers with what was made, or why it was not.
-void answer(Mount& mount, Request& request, const NodePtr& dir, const std::string& name, const Result<Attributes>& made) {
-    if (!made) {
-        request.fail(made.error());
-        return;
+struct Wanted {
+    std::string name;
+    u32 mode = 0; // with the type
+    u64 device = 0;
+    std::string target; // of a symlink
+};
+
+Task<Result<NodePtr>> makeAtServers(Mount& mount, NodePtr dir, Wanted wanted, Caller caller) {
+    CO_TRY(const Inherited is, co_await inherit(mount, dir, caller, wanted.mode));
+    if (mount.nodes.pending(dir->id, wanted.name)) co_return Error(Code::Exists, wanted.name);
+    client::Metadata& metadata = mount.client.metadata;
+    const u32 type = wanted.mode & S_IFMT;
+    Attributes made;
+    if (type == S_IFREG || type == 0) {
+        CO_TRY(made, co_await mount.makeEmpty(dir->id, wanted.name, is, client::Commit::kNow));
+    } else if (type == S_IFLNK) {
+        CO_TRY(made, co_await metadata.symlink(dir->id, wanted.name, wanted.target, is.owner));
+    } else if (type == S_IFDIR) {
+        CO_TRY(made, co_await metadata.mkdir(dir->id, wanted.name, is.modeAtFirst(), is.owner));
+        dir->attributes.nlink++;
+    } else {
+        CO_TRY(made, co_await metadata.makeNode(dir->id, wanted.name, type | is.modeAtFirst(), wanted.device, is.owner));
     }
-    const NodePtr node = mount.made(dir->id, name, *made);
-    if (!request.entry(mount.entryOf(*node))) mount.untake(node);
+    Result<Attributes> complete = made;
+    if (!made.inode.isFile()) complete = co_await passOn(mount, is, made);
+    if (complete) co_return mount.made(dir->id, wanted.name, *complete, !is.acls.empty());
+    if (type == S_IFDIR) (void)co_await metadata.rmdir(dir->id, wanted.name);
+    else (void)co_await metadata.unlink(dir->id, wanted.name, made.inode);
+    mount.changed(dir);
+    co_return complete.error();
 }
 
-Task<> mkdir(Mount& mount, Request request, u64 parent, std::string name, u32 mode) {
+Task<> makeName(Mount& mount, Request request, u64 parent, Wanted wanted) {
     const NodePtr dir = mount.nodes.of(parent);
-    if (mount.nodes.pending(dir->id, name)) {
-        request.fail(EEXIST);
-        co_return Ok{};
-    }
-    gid_t gid = request.gid();
-    mount.inherit(*dir, gid, &mode);
-    client::Owner owner{request.uid(), gid};
-    auto made = co_await mount.client.metadata.mkdir(dir->id, name, mode & 07777, owner);
-    if (made) dir->attributes.nlink++;
-    answer(mount, request, dir, name, made);
-    co_return Ok{};
-}
-
-Task<> symlink(Mount& mount, Request request, u64 parent, std::string name, std::string target) {
-    const NodePtr dir = mount.nodes.of(parent);
-    if (mount.nodes.pending(dir->id, name)) {
-        request.fail(EEXIST);
-        co_return Ok{};
-    }
-    gid_t gid = request.gid();
-    mount.inherit(*dir, gid, nullptr);
-    client::Owner owner{request.uid(), gid};
-    auto made = co_await mount.client.metadata.symlink(dir->id, name, target, owner);
-    answer(mount, request, dir, name, made);
-    co_return Ok{};
-}
-
-Task<> mknod(Mount& mount, Request request, u64 parent, std::string name, u32 mode, u64 device) {
-    const NodePtr dir = mount.nodes.of(parent);
-    if (mount.nodes.pending(dir->id, name)) {
-        request.fail(EEXIST);
-        co_return Ok{};
-    }
-    gid_t gid = request.gid();
-    mount.inherit(*dir, gid, nullptr);
-    client::Owner owner{request.uid(), gid};
-    if (!S_ISREG(mode) && (mode & S_IFMT) != 0) {
-        auto made = co_await mount.client.metadata.makeNode(dir->id, name, mode, device, owner);
-        answer(mount, request, dir, name, made);
-        co_return Ok{};
-    }
-    auto made = co_await mount.makeEmpty(dir->id, name, mode & 07777, owner);
-    answer(mount, request, dir, name, made);
+    const auto made = co_await makeAtServers(mount, dir, std::move(wanted), request.caller());
+    if (!made) request.fail(made.error());
+    else if (!request.entry(mount.entryOf(**made))) mount.untake(*made);
     co_return Ok{};
 }
 
 Task<> link(Mount& mount, Request request, NodePtr node, u64 parent, std::string name) {
+    const auto written = co_await mount.closes.earlierSucceeded();
+    if (!written || node->incomplete.code != Code::Ok) {
+        request.fail(written ? node->incomplete : written.error());
+        co_return Ok{};
+    }
     const NodePtr dir = mount.nodes.of(parent);
     if (mount.nodes.pending(dir->id, name)) {
         request.fail(EEXIST);
@@ -124,15 +111,15 @@ Task<> readlink(Mount& mount, Request request, NodePtr node) {
 
 void onMkdir(fuse_req_t req, fuse_ino_t parent, const char* name, mode_t mode) {
     Mount& mount = Mount::of(req);
-    mount.start(mkdir(mount, Request(mount, req), parent, name, mode));
+    mount.start(makeName(mount, Request(mount, req), parent, {name, S_IFDIR | mode, 0, {}}));
 }
 void onSymlink(fuse_req_t req, const char* target, fuse_ino_t parent, const char* name) {
     Mount& mount = Mount::of(req);
-    mount.start(symlink(mount, Request(mount, req), parent, name, target));
+    mount.start(makeName(mount, Request(mount, req), parent, {name, S_IFLNK, 0, target}));
 }
 void onMknod(fuse_req_t req, fuse_ino_t parent, const char* name, mode_t mode, dev_t device) {
     Mount& mount = Mount::of(req);
-    mount.start(mknod(mount, Request(mount, req), parent, name, mode, device));
+    mount.start(makeName(mount, Request(mount, req), parent, {name, mode, device, {}}));
 }
 void onLink(fuse_req_t req, fuse_ino_t ino, fuse_ino_t parent, const char* name) {
     Mount& mount = Mount::of(req);

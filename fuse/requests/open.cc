@@ -1,4 +1,4 @@
-// CREATE, OPEN. A plain create is ours alone until it is committed; O_EXCL is decided by the shard, now.
+// CREATE, OPEN. A plain create is ours alone until it is committed; O_EXCL is decided now, by the shard or under a lease.
 #include <sys/stat.h>
 #include "fuse/mount.h"
 #include "fuse/operations.h"
@@ -8,10 +8,10 @@ namespace skua::fuse {
 
 namespace {
 
-Task<Result<NodePtr>> createExclusively(Mount& mount, NodePtr dir, std::string name, u32 mode, client::Owner owner) {
+Task<Result<NodePtr>> createExclusively(Mount& mount, NodePtr dir, std::string name, Inherited is) {
     if (mount.nodes.pending(dir->id, name)) co_return Error(Code::Exists, name);
-    CO_TRY(const Attributes made, co_await mount.makeEmpty(dir->id, name, mode, owner));
-    const NodePtr node = mount.made(dir->id, name, made);
+    CO_TRY(const Attributes made, co_await mount.makeEmpty(dir->id, name, is, client::Commit::kLater));
+    const NodePtr node = mount.made(dir->id, name, made, !is.acls.empty());
     shard::Open::Reply empty;
     empty.attributes = made;
     empty.inline_bytes.emplace();
@@ -46,22 +46,22 @@ void dropHandle(FileHandle* handle) {
 Task<> create(Mount& mount, Request request, u64 parent, std::string name, u32 mode, fuse_file_info fi) {
     const NodePtr dir = mount.nodes.of(parent);
     (void)mount.repeats.take(request.pid()); // what was refused has ended in a new file
-    gid_t gid = request.gid();
-    mount.inherit(*dir, gid, nullptr);
-    client::Owner owner{request.uid(), gid};
+    const auto is = co_await inherit(mount, dir, request.caller(), mode);
     Result<NodePtr> made = Error(Code::NameTooLong, name);
     bool ours_alone = false;
     if (name.size() > kMaxName) {
+    } else if (!is) {
+        made = is.error();
     } else if (name == "/") { // O_TMPFILE
-        made = co_await mount.makeNameless(dir, mode & 07777, owner);
+        made = co_await mount.makeNameless(dir, is->mode, is->owner);
         ours_alone = true;
     } else if (fi.flags & O_EXCL) {
-        made = co_await createExclusively(mount, dir, name, mode & 07777, owner);
+        made = co_await createExclusively(mount, dir, name, *is);
     } else if (const NodePtr ours = mount.nodes.pending(dir->id, name)) { // another thread was first
         ours->lookups++;
         made = ours;
     } else {
-        made = co_await mount.makeOurs(dir, name, mode & 07777, owner, fi.flags & O_TRUNC);
+        made = co_await mount.makeOurs(dir, name, is->mode, is->owner, fi.flags & O_TRUNC);
         ours_alone = true;
     }
     if (!made) {
@@ -69,6 +69,7 @@ Task<> create(Mount& mount, Request request, u64 parent, std::string name, u32 m
         co_return Ok{};
     }
     const NodePtr node = *made;
+    if (ours_alone) node->xattrs = is->acls;
     node->handles++;
     FileHandle* handle = newHandle(mount, node, request, fi, true);
     fi.keep_cache = 1;
@@ -91,6 +92,8 @@ Task<Result<>> openNow(Mount& mount, NodePtr node, int flags, pid_t caller, bool
     const std::shared_ptr<Content> content = node->content;
     if (flags & O_TRUNC) { // also one that is opened for reading, as Linux does everywhere
         CO_TRY_OK(co_await checkNames(mount, node, caller));
+        const LockUser user{0, caller, true};
+        CO_TRY_OK(co_await checkLocks(mount, node, user));
         auto turn = node->lock.acquire();
         co_await turn;
         Locked locked(node);
@@ -109,7 +112,7 @@ Task<Result<>> openNow(Mount& mount, NodePtr node, int flags, pid_t caller, bool
     const bool other =
         node->attributes.size != now.size || node->attributes.mtime != now.mtime || node->attributes.mode != now.mode;
     mount.heardNow(node, reply.attributes);
-    if (other) mount.forgetAttributes(*node); // the kernel's may be good for a second more, and end the file too early
+    if (other || node->resized) mount.caches.forgetAttributes(*node); // the kernel's may end the file too early
     keep = node->cachedContent == now.content && node->cachedGeneration == now.generation;
     node->cachedContent = now.content;
     node->cachedGeneration = now.generation;

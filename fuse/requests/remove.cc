@@ -18,14 +18,21 @@ Task<> unlink(Mount& mount, Request request, u64 parent, std::string name) {
             co_return Ok{};
         }
     }
+    const auto copied = co_await mount.closes.earlierSucceeded(); // this may be the original of a copy
+    if (!copied) {
+        request.fail(copied.error());
+        co_return Ok{};
+    }
     const NodePtr known = mount.nodes.hinted(dir->id, name);
     const bool hold = known && known->handles > 0;
     const InodeId whatever;
-    auto gone = co_await mount.client.metadata.unlink(dir->id, name, whatever, hold);
-    mount.changed(dir);
+    auto gone = co_await mount.client.metadata.unlinkEntry(dir->id, name, whatever, hold);
+    // The kernel asks for the attributes of the directory before the next unlink. Under a lease, the reply has no time.
+    if (gone && gone->until != Wall{}) mount.newIn(dir->id, gone->until);
+    else mount.changed(dir);
     if (gone) {
         mount.nodes.unhint(dir->id, name);
-        if (const NodePtr node = mount.nodes.find(*gone)) mount.removed(node);
+        if (const NodePtr node = mount.nodes.find(gone->inode)) mount.removed(node);
         request.ok();
     } else {
         request.fail(gone.error());
@@ -48,6 +55,8 @@ Task<> rmdir(Mount& mount, Request request, u64 parent, std::string name) {
         request.fail(ENOTEMPTY);
         co_return Ok{};
     }
+    client::Leases& leases = mount.client.metadata.leases();
+    if (victim && !leases.holds(dir->id)) leases.letGo(victim->id); // faster than a recall
     auto done = co_await mount.client.metadata.rmdir(dir->id, name);
     mount.changed(dir);
     if (!done) {

@@ -15,6 +15,9 @@ struct Names {
 };
 
 Task<Result<>> publishIfOurs(Mount& mount, InodeId dir, std::string name) {
+    // With durable=fsync, close() has not told the program that the commit failed. The file must not replace a good one.
+    if (const NodePtr known = mount.nodes.hinted(dir, name); known && known->incomplete.code != Code::Ok)
+        co_return known->incomplete;
     const NodePtr ours = mount.nodes.pending(dir, name);
     if (!ours) co_return Ok{};
     auto done = co_await mount.publish(ours);
@@ -79,10 +82,10 @@ Task<Result<>> moveLeavingWhiteout(Mount& mount, Names names) {
 }
 
 Task<> rename(Mount& mount, Request request, Names names) {
-    Result<> done = Ok{};
-    if (names.flags & RENAME_WHITEOUT) {
+    auto done = co_await mount.closes.earlierSucceeded();
+    if (done && (names.flags & RENAME_WHITEOUT)) {
         done = co_await moveLeavingWhiteout(mount, std::move(names));
-    } else {
+    } else if (done) {
         done = co_await move(mount, std::move(names));
     }
     if (done) request.ok();

@@ -1,5 +1,5 @@
-// GETXATTR, SETXATTR, LISTXATTR, REMOVEXATTR. The kernel's own ("system.") are not kept, nor labels of security
-// modules: `ls -l` asks for one per file, unless it hears once that there are none.
+// GETXATTR, SETXATTR, LISTXATTR, REMOVEXATTR. Of the kernel's own ("system."), only ACLs are kept. Labels of security
+// modules are not: `ls -l` asks for one per file, unless it hears once that there are none.
 #include <sys/xattr.h>
 #include <algorithm>
 #include "fuse/mount.h"
@@ -9,7 +9,8 @@ namespace skua::fuse {
 
 namespace {
 
-bool refused(Request& request, const std::string& name) {
+bool refused(const Mount& mount, Request& request, const std::string& name) {
+    if (mount.options.acl && isAcl(name)) return false;
     if (!name.starts_with("system.") && name != "security.selinux" && !name.starts_with("security.SMACK64")) return false;
     request.fail(EOPNOTSUPP);
     return true;
@@ -31,6 +32,12 @@ void answer(Request& request, const std::string& value, std::size_t size) {
 }
 
 Task<> get(Mount& mount, Request request, NodePtr node, std::string name, std::size_t size) {
+    if (isAcl(name)) {
+        const auto acl = co_await getAcl(mount, node, name);
+        if (acl) answer(request, *acl, size);
+        else request.fail(acl.error());
+        co_return Ok{};
+    }
     if (node->pending || node->dropped) {
         auto found = findOurs(*node, name);
         if (found == node->xattrs.end()) request.fail(ENODATA);
@@ -58,7 +65,8 @@ Task<> list(Mount& mount, Request request, NodePtr node, std::size_t size) {
             request.fail(all.error());
             co_return Ok{};
         }
-        for (const auto& name : *all) names += name + '\0';
+        for (const auto& name : *all)
+            if (mount.options.acl || !isAcl(name)) names += name + '\0';
     }
     answer(request, names, size);
     co_return Ok{};
@@ -69,13 +77,7 @@ int setOurs(Node& node, const std::string& name, const std::string& value, int f
     if (found == node.xattrs.end() && (flags & XATTR_REPLACE)) return ENODATA;
     if (found != node.xattrs.end() && (flags & XATTR_CREATE)) return EEXIST;
     if (name.size() > kMaxXattrName) return ERANGE;
-    std::size_t all = name.size() + value.size();
-    for (const auto& x : node.xattrs)
-        if (x.name != name) all += x.name.size() + x.value.value.size();
-    if (all > kMaxXattrs) return ENOSPC;
-    if (found == node.xattrs.end()) found = node.xattrs.insert(found, shard::Xattr{name, {}});
-    found->value.value = value;
-    return 0;
+    return node.setXattr(name, value) ? 0 : ENOSPC;
 }
 
 Task<> set(Mount& mount, Request request, NodePtr node, std::string name, std::string value, int flags) {
@@ -96,6 +98,17 @@ Task<> set(Mount& mount, Request request, NodePtr node, std::string name, std::s
     }
     auto done = co_await mount.client.metadata.setXattr(node->id, name, value, mode);
     node->heardAt = node->bareUntil = 0; // its ctime is another
+    if (done) request.ok();
+    else failXattr(request, done.error());
+    co_return Ok{};
+}
+
+Task<> changeAcl(Mount& mount, Request request, NodePtr node, std::string name, std::string value) {
+    auto turn = node->lock.acquire();
+    co_await turn;
+    Locked locked(node);
+    auto done = co_await checkNamesUnlessOpen(mount, node, request.pid());
+    if (done) done = co_await setAcl(mount, node, name, value, request.caller());
     if (done) request.ok();
     else failXattr(request, done.error());
     co_return Ok{};
@@ -128,14 +141,15 @@ Task<> remove(Mount& mount, Request request, NodePtr node, std::string name) {
 void onGetxattr(fuse_req_t req, fuse_ino_t ino, const char* name, size_t size) {
     Mount& mount = Mount::of(req);
     Request request(mount, req);
-    if (refused(request, name)) return;
+    if (refused(mount, request, name)) return;
     mount.start(get(mount, std::move(request), mount.nodes.of(ino), name, size));
 }
 void onSetxattr(fuse_req_t req, fuse_ino_t ino, const char* name, const char* value, size_t size, int flags) {
     Mount& mount = Mount::of(req);
     Request request(mount, req);
-    if (refused(request, name)) return;
-    mount.start(set(mount, std::move(request), mount.nodes.of(ino), name, std::string(value, size), flags));
+    if (refused(mount, request, name)) return;
+    if (isAcl(name)) mount.start(changeAcl(mount, std::move(request), mount.nodes.of(ino), name, std::string(value, size)));
+    else mount.start(set(mount, std::move(request), mount.nodes.of(ino), name, std::string(value, size), flags));
 }
 void onListxattr(fuse_req_t req, fuse_ino_t ino, size_t size) {
     Mount& mount = Mount::of(req);
@@ -144,8 +158,9 @@ void onListxattr(fuse_req_t req, fuse_ino_t ino, size_t size) {
 void onRemovexattr(fuse_req_t req, fuse_ino_t ino, const char* name) {
     Mount& mount = Mount::of(req);
     Request request(mount, req);
-    if (refused(request, name)) return;
-    mount.start(remove(mount, std::move(request), mount.nodes.of(ino), name));
+    if (refused(mount, request, name)) return;
+    if (isAcl(name)) mount.start(changeAcl(mount, std::move(request), mount.nodes.of(ino), name, {}));
+    else mount.start(remove(mount, std::move(request), mount.nodes.of(ino), name));
 }
 
 } // namespace skua::fuse

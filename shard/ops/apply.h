@@ -38,6 +38,26 @@ Result<> admit<SetLock>(const Reading&, const SetLock&);
 template <>
 Result<> admit<RemoveDirHere>(const Reading&, const RemoveDirHere&);
 
+// The operations that a batch runs (ops/commit_batch.cc).
+template <>
+Result<CommitFile::Reply> apply<CommitFile>(Context&, const CommitFile&);
+template <>
+Result<EditContent::Reply> apply<EditContent>(Context&, const EditContent&);
+template <>
+Result<SetAttr::Reply> apply<SetAttr>(Context&, const SetAttr&);
+template <>
+Result<Symlink::Reply> apply<Symlink>(Context&, const Symlink&);
+template <>
+Result<MakeDirHere::Reply> apply<MakeDirHere>(Context&, const MakeDirHere&);
+template <>
+Result<RemoveDirHere::Reply> apply<RemoveDirHere>(Context&, const RemoveDirHere&);
+template <>
+Result<Unlink::Reply> apply<Unlink>(Context&, const Unlink&);
+template <>
+Result<RenameHere::Reply> apply<RenameHere>(Context&, const RenameHere&);
+template <>
+Result<LinkHere::Reply> apply<LinkHere>(Context&, const LinkHere&);
+
 // Encoded reply of Step's action: Step::Reply is only a name for it.
 Result<std::string> applyStep(Context&, const Step&);
 // PurgeNow of a past content.

@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 #include "shard/entries.h"
 #include "shard/inodes.h"
+#include "shard/leases.h"
 #include "shard/ops/apply.h"
 #include "shard/policy.h"
 #include "shard/reservations.h"
@@ -20,8 +21,9 @@ Result<MakeDirHere::Reply> apply<MakeDirHere>(Context& ctx, const MakeDirHere& o
     row.directory.emplace();
     row.directory->parent = op.dir;
     row.directory->resolved = inherit(dir.row.directory->resolved, ctx.config.policy);
+    if (leases::grant(ctx, op)) row.lease = op.lease;
     inodes::add(ctx, op.inode, row);
-    return MakeDirHere::Reply{inodes::attributesOf(op.inode, row)};
+    return MakeDirHere::Reply{inodes::attributesOf(op.inode, row), row.lease != 0};
 }
 
 namespace {

@@ -20,12 +20,12 @@ Result<ReadDir::Reply> read<ReadDir>(const Reading& r, const ReadDir& op) {
     reply.parent = dir.directory->parent;
     reply.end = true;
     EntryKey from{op.dir, 0, {}};
-    if (op.cookie >= entries::kFirstCookie) from.hash = op.cookie - entries::kFirstCookie + 1;
+    if (op.cookie >= kFirstCookie) from.hash = op.cookie - kFirstCookie + 1;
     Entries::scan(
         r.rows, DirPrefix{op.dir},
         [&](const EntryKey& key, const Entry& entry) {
             if (entry.target.none()) return true; // a name that a transaction holds free
-            const u64 cookie = key.hash + entries::kFirstCookie;
+            const u64 cookie = key.hash + kFirstCookie;
             const bool full = reply.entries.size() >= limit && reply.entries.back().cookie != cookie;
             if (full || reply.entries.size() >= kMostAtAll) {
                 reply.end = false;

@@ -38,7 +38,7 @@ Result<RenameHere::Reply> apply<RenameHere>(Context& ctx, const RenameHere& op) 
     TRY_OK(entries::set(ctx, target_dir, op.to_name, moved, /*past=*/true, op.hold ? ctx.client : ClientId{}));
     entries::store(ctx, from);
     if (!same_dir) entries::store(ctx, to);
-    if (isHere(ctx.config, moved)) inodes::count(ctx, moved, 0, 0, ctx.now.wall); // as SetEntry does
+    if (isHere(ctx.config, moved)) inodes::count(ctx, moved, 0, 0, ctx.stamp()); // as SetEntry does
     return reply;
 }
 

@@ -16,7 +16,7 @@ Result<Versions::Reply> read<Versions>(const Reading& r, const Versions& op) {
     TRY(const Inode dir, inodes::load(r.config, r.rows, op.dir));
     if (!dir.directory) return Error(Code::NotDirectory, show(op.dir));
     Versions::Reply reply;
-    const PastNamePrefix name{op.dir, entries::hashOf(op.name), op.name};
+    const PastNamePrefix name{op.dir, hashOfName(op.name), op.name};
     PastEntries::scan(r.rows, name, [&](const PastEntryKey& key, const PastEntryRow& row) {
         reply.entries.push_back(entries::show(r.config, r.rows, key, row));
         return reply.entries.size() < kMost;

@@ -227,6 +227,8 @@ def bench_replicas():
                f"{median(threes):.0f}/s ({spread(threes)}), one {median(ones):.0f}/s ({spread(ones)})")
         ratio = median(threes) / median(sync)
         record("creating files, 64 at a time, 3 replicas / 4 KiB fdatasync", ratio, "x", ">= 6", ratio >= 6, f"disk {median(sync):.0f}/s ({spread(sync)}); with 4 KiB in each file {median(full):.0f}/s")
+        ratio = median(threes) * median(lone) / 1e6
+        record("creating files, 64 at a time / one at a time, 3 replicas", ratio, "x", ">= 10", ratio >= 10, f"one at a time {1e6 / median(lone):.0f}/s")
         ratio = median(lone) / (1e6 / median(sync))
         record("one commit at a time, 3 replicas / one fdatasync", ratio, "x", "<= 3", ratio <= 3,
                f"median {median(lone):.0f} us ({spread(lone)}), fdatasync {1e6 / median(sync):.0f} us")

@@ -3,11 +3,16 @@ pass-through to the local disk (tests/bench needs Debian's libfuse3-dev for it),
 """
 import fcntl, os, shutil, statistics, subprocess, time
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 from harness import Cluster, run, wait_for
 
 EXAMPLE = "/usr/share/doc/libfuse3-dev/examples/passthrough_ll.c"
+TITLES = {"tar x": "tar x of /usr/include", "git clone": "git clone of {} small files", "rm -rf": "rm -rf of that clone",
+          "git status": "second git status in it", "mkdir": "rate of mkdir", "rename": "rate of renames to another directory"}
+BOUNDS = {"durable=close": {"tar x": "<= 3", "git clone": "<= 4", "git status": "<= 2", "rm -rf": "<= 8"},
+          "durable=fsync": {"tar x": "<= 1.5", "git clone": "<= 2", "rm -rf": "<= 2", "mkdir": ">= 0.5", "rename": ">= 0.5"}}
 Record = Callable[..., None]
 
 
@@ -57,7 +62,6 @@ def times(at: str, archive: str, source: str) -> dict[str, float]:
     run("git", "-C", f"{at}/clone", "status", "--short", timeout=300)
     found["git status"] = seconds(lambda: run("git", "-C", f"{at}/clone", "status", "--short", timeout=300))
     found["rm -rf"] = seconds(lambda: run("rm", "-rf", f"{at}/clone", timeout=900))
-    run("rm", "-rf", f"{at}/tar", timeout=900)
     return found
 
 
@@ -68,9 +72,9 @@ def rate(f: Callable[[int], object], count: int) -> float:
 
 def single(mount: str, record: Record, count: int) -> None:
     """One operation after the other, beside one commit after the other."""
-    folders = [f"{mount}/a", f"{mount}/b"]
+    folders = [f"{mount}/single/a", f"{mount}/single/b"]
     for folder in folders:
-        os.mkdir(folder)
+        os.makedirs(folder)
     commits = rate(lambda n: os.symlink("target", f"{folders[0]}/link{n}"), count)
     made = rate(lambda n: os.mkdir(f"{folders[0]}/dir{n}"), count)
 
@@ -93,20 +97,71 @@ def single(mount: str, record: Record, count: int) -> None:
     record("flock and unlock / two single commits", both / (commits / 2), "x", ">= 0.7", both / (commits / 2) >= 0.7, f"{both:.0f}/s")
 
 
+def bounded(record: Record, name: str, value: float, unit: str, bound: str, detail: str) -> None:
+    relation, limit = bound.split()
+    record(name, value, unit, bound, value <= float(limit) if relation == "<=" else value >= float(limit), detail)
+
+
+def name_rates(at: str, count: int) -> dict[str, float]:
+    """Calls a second in new directories."""
+    os.makedirs(f"{at}/names/a")
+    os.makedirs(f"{at}/names/b")
+    for n in range(count):
+        os.mknod(f"{at}/names/a/f{n}")
+    return {"mkdir": rate(lambda n: os.mkdir(f"{at}/names/a/d{n}"), count),
+            "rename": rate(lambda n: os.rename(f"{at}/names/a/f{n}", f"{at}/names/b/f{n}"), count)}
+
+
+def between_mounts(c: Cluster, record: Record, count: int) -> None:
+    a, b = (f"{c.another_mount()}/between" for _ in range(2))
+    os.mkdir(a)
+    recalls, notices = [], []
+    for n in range(count):
+        os.mkdir(f"{a}/{n}")
+        os.mknod(f"{a}/{n}/f", 0o600)
+        time.sleep(0.05)    # the holder is idle
+        recalls.append(seconds(lambda: os.stat(f"{b}/{n}/f")))
+        os.chmod(f"{a}/{n}/f", 0o644)
+        started = time.monotonic()
+        while os.stat(f"{b}/{n}/f").st_mode & 0o777 != 0o644:
+            time.sleep(0.0002)
+        notices.append(time.monotonic() - started)
+    for name, took, bound in (("recall of a lease from an idle holder", recalls, "<= 5"), ("until another mount's stat shows a change", notices, "<= 20")):
+        bounded(record, name, 1000 * statistics.median(took), "ms", bound, f"longest {1000 * max(took):.0f} ms")
+
+
+def shared_directory(c: Cluster, option: str, count: int) -> float:
+    """Files a second that 16 mounts create in one directory."""
+    mounts = [c.another_mount(option) for _ in range(16)]
+    os.makedirs(f"{mounts[0]}/{option}/shared")
+    with ThreadPoolExecutor(16) as pool:
+        took = seconds(lambda: list(pool.map(lambda i: [os.mknod(f"{mounts[i]}/{option}/shared/{i}-{n}") for n in range(count)], range(16))))
+    for mount in mounts:
+        c.skua("umount", mount)
+    return 16 * count / took
+
+
 def bench(record: Record, quick: bool) -> None:
-    rounds, files = (1, 300) if quick else (3, 5000)
-    with Cluster(disks=8, shards=8) as c:
-        mount = c.mount()
+    rounds, files, count = (1, 300, 50) if quick else (3, 5000, 1000)
+    with Cluster(disks=8, shards=8, replicas=3) as c:
+        c.wait_for_level()
+        mounts = {option: c.another_mount(option) for option in BOUNDS}
         archive, source = os.path.join(c.scratch, "include.tar"), repository(os.path.join(c.scratch, "repository"), files)
         run("tar", "cf", archive, "-C", "/usr", "include/linux" if quick else "include", timeout=300)
-        single(mount, record, 50 if quick else 1000)
-        ours, theirs = [], []
+        os.sync()
+        single(c.another_mount("noleases"), record, count)
+        between_mounts(c, record, count // 20)
+        found: dict[str, list[dict[str, float]]] = {option: [] for option in (*mounts, "through")}
         for n in range(rounds):
-            os.mkdir(f"{mount}/round{n}")
-            ours.append(times(f"{mount}/round{n}", archive, source))
+            for option, mount in mounts.items():
+                found[option].append(times(f"{mount}/{option}-{n}", archive, source) | name_rates(f"{mount}/{option}-{n}", count))
             with passed_through(c.scratch) as point:
-                theirs.append(times(point, archive, source))
-        for what, bound in (("tar x", 3), ("git clone", 4), ("rm -rf", 8), ("git status", 2)):
-            mine, other = (statistics.median(one[what] for one in all_) for all_ in (ours, theirs))
-            name = {"tar x": "tar x of /usr/include", "git status": "second git status"}.get(what, f"{what} of {files} small files")
-            record(f"{name} / pass-through to the disk", mine / other, "x", f"<= {bound}", mine / other <= bound, f"{mine:.1f} s, pass-through {other:.1f} s")
+                found["through"].append(times(point, archive, source) | name_rates(point, count))
+            os.sync()
+        for option, bounds in BOUNDS.items():
+            for what, bound in bounds.items():
+                mine, other = (statistics.median(one[what] for one in found[key]) for key in (option, "through"))
+                detail = f"{mine:.2f} s, pass-through {other:.2f} s" if bound[0] == "<" else f"{mine:.0f}/s, pass-through {other:.0f}/s"
+                bounded(record, f"{TITLES[what].format(files)}, {option} / pass-through", mine / other, "x", bound, detail)
+        leases, without = (shared_directory(c, option, count // 2) for option in ("leases", "noleases"))
+        bounded(record, "16 mounts create files in one directory / the same without leases", leases / without, "x", ">= 0.8", f"{leases:.0f}/s, without {without:.0f}/s")

@@ -29,6 +29,9 @@ MODELS = {
         holds=["", "TXNS=2 ANY_ORDER"], longer=["REFUSALS=2 CHANGES=2", "TXNS=4", "TXNS=2 REFUSALS=2 CHANGES=2 ANY_ORDER"],
         guards=dict.fromkeys(("NO_WATERMARK", "WATERMARK_AT_LAST", "REFUSALS_FORGOTTEN", "NO_ANSWERS", "NO_STEP_NUMBER", "NO_LOCKS"), ""),
         longer_guards={}),
+    "leases": dict(
+        holds=[""], longer=[], longer_guards={},
+        guards=dict.fromkeys(("TRUST_FROM_ANSWER", "LATE_GRANT", "NO_NUMBERS", "NO_SESSION_CHECK", "END_UNCHECKED", "RETURN_FIRST"), "")),
     "members": dict(
         holds=["", "MEMBERS=15 EMPTIED=0", "STORES=3 TERMS=5 EMPTIED=0", "STORES=3 DELAYED"],
         longer=["DELAYED EMPTIED=0", "MEMBERS=15", "LAST=4 EMPTIED=0"],
@@ -149,6 +152,16 @@ def a_committed_entry_is_never_lost():
 @promise
 def every_guard_of_the_members_is_needed():
     check_guards("members")
+
+
+@promise
+def a_holder_decides_nothing_after_another_client_has_seen_the_directory():
+    check("leases")
+
+
+@promise
+def every_guard_of_the_leases_is_needed():
+    check_guards("leases")
 
 
 def trace(model, *switches):

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """Locks hold between programs on different mounts, and end with the mount that had them. Files without a name (O_TMPFILE)."""
-import errno, fcntl, json, os, signal, sqlite3, struct, subprocess, sys, threading, time
+import errno, fcntl, os, signal, sqlite3, struct, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, require_mount, run, wait_for
+from harness import Cluster, driver, main, promise, require_mount, run, wait_for
 
 OFD_SETLK = 37
 cluster = None
@@ -18,32 +18,15 @@ def mount(*options):
     return point
 
 
-def newest_level():
-    now = json.loads(cluster.skua("admin", "upgrade", "--json").stdout)
-    return now["level"] == now["newest"] and not now["under_way"]
-
-
 def two():
     global cluster
     require_mount()
     if cluster is None:
         cluster = Cluster(disks=4, shards=2)
-        wait_for(newest_level, 60, "the newest level")   # shards keep locks from then on
+        cluster.wait_for_level()   # shards keep locks from then on
         mount("io_uring")
         mount("dev_fuse")
     return mounts[:2]
-
-
-def driver(point):
-    """The process that serves a mount."""
-    for pid in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            words = open(f"/proc/{pid}/cmdline", "rb").read().split(b"\0")
-        except OSError:
-            continue
-        if words[0].endswith(b"skua-fuse") and point.encode() in words:
-            return int(pid)
-    raise AssertionError(f"no driver serves {point}")
 
 
 def opened(path):
@@ -89,7 +72,7 @@ def a_lock_on_one_mount_is_refused_on_the_other_until_it_ends():
                 lock(theirs, fcntl.LOCK_UN)
             assert locked(mine, lock, fcntl.LOCK_EX)
             os.close(mine)   # ends it, too
-            wait_for(lambda: locked(theirs, lock, fcntl.LOCK_EX), 2, "the lock")
+            wait_for(lambda: locked(theirs, lock, fcntl.LOCK_EX), 15, "the lock")
             os.close(theirs)
 
 
@@ -212,7 +195,8 @@ def locks_end_with_the_mount_and_a_mount_that_slept_does_not_write_as_if_it_had_
             os.close(theirs)
     finally:
         os.kill(sleeper, signal.SIGCONT)
-    for use in (lambda: os.pread(files[asleep], 6, 0), lambda: os.pwrite(files[asleep], b"x", 0), lambda: os.fsync(files[asleep])):
+    for use in (lambda: os.pread(files[asleep], 6, 0), lambda: os.pwrite(files[asleep], b"x", 0), lambda: os.fsync(files[asleep]),
+                lambda: os.open(f"{asleep}/{os.path.basename(asleep)}", os.O_WRONLY | os.O_TRUNC)):   # as the command of flock(1) would
         try:
             use()
             raise AssertionError("it went on without its lock")

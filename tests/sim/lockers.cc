@@ -95,6 +95,7 @@ Task<> Lockers::take(Life life, u32 number, InodeId file) {
         co_return Ok{};
     }
     world_.count("a file is locked");
+    world_.tell("locker {} has file={:x}", number, file.value);
     got(life, number, file);
     const u64 until = world_.now() + random_.below(30 * kSecond);
     bool lost = false;

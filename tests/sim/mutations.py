@@ -14,6 +14,7 @@ COPY = os.path.join(ROOT, "build/mutations")
 SEEDS, FROM = int(os.environ.get("SEEDS", "500")), int(os.environ.get("FROM", "1"))
 GROUP, VOTE, LEAD, HEAD = "raft/group.cc", "raft/group_vote.cc", "raft/group_lead.cc", "raft/group.h"
 EDIT, REPAIRS = "shard/contents_edit.cc", "shard/repairs.cc"
+SESSION, BATCH = "client/lease_session.cc", "shard/ops/commit_batch.cc"
 MUTATIONS = [
     ("vote twice in a term", [(VOTE, "(vote_.store == 0 || vote_ == m.from) &&", "")], None),
     ("forget the vote", [(GROUP, "if (vote.term == term_) vote_ = vote.vote;", "")], None),
@@ -47,9 +48,17 @@ MUTATIONS = [
     ("a drain ignores staged spans", [("shard/ops/get_repairs.cc", "[&](const OnServiceKey&, const OnService&) {", "[&](const OnServiceKey& key, const OnService&) { if (Staged::has(r.rows, {key.content})) return true;"),
                                       (REPAIRS, "for (const ContentId content : next.contents) {", "for (const ContentId content : next.contents) { if (Staged::has(rows, {content})) continue;")], None),
     ("trust a file lock for too long", [("client/file_locks.cc", "kTrustedFor = 20 * kSecond", "kTrustedFor = 60 * kSecond")], None),
+    ("a lease outlives its session", [(SESSION, "kLeasesTrusted = 20 * kSecond", "kLeasesTrusted = 90 * kSecond")], None),
+    ("a recall is answered before the commit", [(SESSION, "const shard::CommitBatch batch = nextBatch();",
+                                                 "const bool early = std::holds_alternative<shard::ReturnLease>(queue_.back().decision.action);"
+                                                 "if (early) std::rotate(queue_.begin(), queue_.end() - 1, queue_.end());"
+                                                 "shard::CommitBatch batch = nextBatch(); if (early) batch.decisions.resize(1);")], None),
+    ("a batch is applied twice", [(BATCH, "if (op.number == session->batches) return Done{}; if (op.number != session->batches + 1)", "if (false)")], None),
+    ("a watch misses a change of the leader", [("shard/watchers.cc", "if (watcher.cursor == 0) makeGap(watcher);", "if (watcher.cursor == 0) watcher.cursor = op.cursor; if (watcher.cursor == 0) makeGap(watcher);")], None),
 ]
+LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
-EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long"} | REPAIR
+EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long"} | REPAIR | LEASES
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
 # Only what has changed is compiled for each bug.

@@ -4,6 +4,7 @@
 #include "core/data/geometry.h"
 #include "tests/sim/disk_faults.h"
 #include "tests/sim/lockers.h"
+#include "tests/sim/tenants.h"
 #include "tests/sim/verify.h"
 
 namespace skua::sim {
@@ -32,6 +33,7 @@ public:
         if (admin_) admin_->die();
         if (disks_) disks_->end();
         if (lockers_) lockers_->end();
+        if (tenants_) tenants_->end();
         for (auto& m : cluster_.machines) m->crash();
         for (auto& s : cluster_.services) s->crash();
         // Their tasks end by their limits.
@@ -143,6 +145,10 @@ private:
         if (options_.seed % 4 == 2 && !options_.rush && !cluster_.mixed) {
             lockers_ = std::make_unique<Lockers>(cluster_);
             lockers_->begin();
+        }
+        if (options_.seed % 2 == 1 && !options_.rush && !cluster_.mixed) {
+            tenants_ = std::make_unique<Tenants>(cluster_);
+            tenants_->begin();
         }
         chaosSoon();
         if (cluster_.mixed) upgradesSoon();
@@ -360,6 +366,7 @@ private:
         cluster_.night(false);
         if (disks_) disks_->heal();
         if (lockers_) lockers_->end();
+        if (tenants_) tenants_->end();
         cluster_.network.heal();
         for (auto& m : cluster_.machines) m->kv.unspoil();
         cluster_.upgradeAll();
@@ -388,6 +395,7 @@ private:
     std::shared_ptr<ClientLife> admin_;
     std::unique_ptr<DiskFaults> disks_;
     std::unique_ptr<Lockers> lockers_;
+    std::unique_ptr<Tenants> tenants_;
 };
 
 } // namespace

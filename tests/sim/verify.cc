@@ -202,6 +202,7 @@ void verifyNothingLeft(Cluster& cluster) {
         zero("replaced blocks", countOf<shard::Replaced>(rows));
         zero("locked files", countOf<shard::Locks>(rows) + countOf<shard::LockedFiles>(rows));
         zero("sessions with locks", countOf<shard::LockSessions>(rows));
+        zero("sessions with leases", countOf<shard::LeaseSessions>(rows));
         zero("things to expire", countOf<shard::Expiries>(rows));
         shard::Inodes::scan(rows, shard::Inodes::All{}, [&](const shard::InodeKey& key, const shard::Inode& row) {
             if (row.directory ? row.directory->closed : row.nlink <= 0)

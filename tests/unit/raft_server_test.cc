@@ -13,6 +13,7 @@ namespace {
 class Adder final : public StateMachine {
 public:
     bool clientsMayAsk(std::string_view) const override { return true; }
+    bool routine(std::string_view body) const override { return body == "get, as idle mounts do"; }
     Class classify(std::string_view body) const override {
         return body.starts_with("get") || body.starts_with("wait") ? Class::kQuery : Class::kCommand;
     }
@@ -452,6 +453,15 @@ TEST_F(ServerTest, WhatServersAskOfAnIdleGroupWritesAnEntryEveryTwoMinutesOnly) 
     ask(client, 0, "get");
     toLog();
     EXPECT_EQ(writes.size(), 1u); // a client may use the age for its next request
+}
+
+TEST_F(ServerTest, AThousandIdleMountsCauseNoCommit) {
+    for (u64 mount = 1; mount <= 1000; mount++) {
+        clock += 100 * kMillisecond;
+        ask(ClientId{mount}, 0, "get, as idle mounts do");
+        toLog();
+    }
+    EXPECT_TRUE(writes.empty());
 }
 
 // A client's next request begins at the age that it was told: a crash may not take it back by much.

@@ -9,7 +9,7 @@ import os, random, signal, sys, time
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from checked import Worker, under_load
 from harness import BUILD, Cluster, Skip, main, promise, require_mount, wait_for
-from releases import programs
+from releases import FIRST, PREVIOUS, programs
 
 SEED = int(os.environ.get("SEED", "1"))
 DISKS = 8
@@ -144,10 +144,11 @@ class Rolling:
             assert longest <= FAILOVER, f"{what}: a client waited for {longest:.1f} s; a failover takes {FAILOVER} s at most"
 
 
-@promise
-def servers_are_upgraded_one_by_one_and_back_while_clients_of_both_releases_work():
-    old, new = programs(), BUILD
+def upgrade_and_back(release):
+    old, new = programs(release), BUILD
     with Cluster(disks=DISKS, shards=2, replicas=3, build=old) as c:
+        if release != FIRST:
+            c.wait_for_level()
         r = Rolling(c, old, new)
         with r.load():
             for name in ("shard-0", "cdc-0", "shard-1", "registry-0", "shard-2"):   # what a failover is here and now
@@ -158,6 +159,23 @@ def servers_are_upgraded_one_by_one_and_back_while_clients_of_both_releases_work
             with r.load():
                 r.all_to(build)
             r.no_long_pause("upgrade" if build == new else "downgrade")
+        with r.load():
+            wait_for(lambda: c.by(new).skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
+            c.by(new).wait_for_level()
+            for name in ("shard-0", "shard-1", "registry-0"):
+                r.restart(name, new, kill=True)
+                r.healthy()
+        r.no_long_pause("raising the level")
+
+
+@promise
+def the_previous_release_is_upgraded_server_by_server_and_back_while_clients_of_both_work():
+    upgrade_and_back(PREVIOUS)
+
+
+@promise
+def the_first_release_is_upgraded_in_the_same_way():
+    upgrade_and_back(FIRST)
 
 
 if __name__ == "__main__":

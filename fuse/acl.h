@@ -1,0 +1,39 @@
+// Acl: a POSIX access control list, as Linux passes it in an extended attribute. Pure.
+//
+//   u32 version (2), then for each entry:  u16 tag   u16 permissions   u32 user or group          little-endian
+//
+// Three entries mirror the mode: the owner, the mask (without one, the owning group) and the others. The inode's mode is the
+// truth about these. So chmod needs to know nothing of ACLs, whichever client or release it comes from.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+#include "core/base/types.h"
+
+namespace skua::fuse {
+
+inline constexpr const char* kAccessAcl = "system.posix_acl_access";
+inline constexpr const char* kDefaultAcl = "system.posix_acl_default";
+
+class Acl {
+public:
+    static std::optional<Acl> parse(std::string_view bytes); // none: malformed
+    std::string bytes() const;
+
+    bool saysMoreThanMode() const { return entries_.size() > 3; }
+    u32 mode() const; // the nine permission bits
+    void setMode(u32 mode);
+
+private:
+    struct Entry {
+        u16 tag = 0, permissions = 0;
+        u32 id = 0;
+    };
+    // Where the entry's permissions stand in the mode.
+    std::optional<u32> shiftOf(const Entry& entry) const;
+    std::vector<Entry> entries_;
+};
+
+} // namespace skua::fuse

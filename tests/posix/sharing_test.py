@@ -1,0 +1,243 @@
+#!/usr/bin/env python3
+"""Several mounts agree: watches bring the changes of others, and leases are returned when others need a directory."""
+import contextlib, os, random, signal, sys, tempfile, threading, time
+from pathlib import Path
+
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
+from groups import healthy, leader
+from harness import LONG, Cluster, driver, main, promise, run, wait_for
+from twins import Twins, differences, tree
+
+LONG_CACHES = ("attr_timeout=600", "entry_timeout=600")     # only a notice can end them in time
+NO_CACHES = ("attr_timeout=0", "entry_timeout=0")
+BY_SHARD, SHARD = 1 << 60, 0xffff     # in an inode number (core/base/types.h)
+EXPIRES_NAMES = tuple(int(n) for n in os.uname().release.split(".")[:2]) >= (6, 5)
+
+
+@contextlib.contextmanager
+def cluster(**how):
+    with Cluster(**{"disks": 6, "shards": 2, **how}) as c:
+        c.wait_for_level()
+        c.skua("mkdir", "/top")     # directories in the root are never leased
+        yield c
+
+
+def top(c, *options):
+    return Path(c.another_mount(*options), "top")
+
+
+@contextlib.contextmanager
+def stopped(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def leased(parent):
+    """A new directory that the mount has leased. Until the mount knows the cluster's level, the coordinator makes directories."""
+    def one():
+        made = Path(tempfile.mkdtemp(dir=parent))
+        return made.stat().st_ino & BY_SHARD and made
+    return wait_for(one, 30, "a directory that a shard has made")
+
+
+@promise
+def changes_by_another_mount_end_long_caches():
+    with cluster() as c:
+        a, b = top(c), top(c, *LONG_CACHES)
+        for folder in (a, leased(a), leased(b)):
+            mine, theirs = (side / folder.name if folder != a else side for side in (a, b))
+            (folder / "f").write_text("one\n")
+            with open(theirs / "f") as tail:
+                assert tail.read() == "one\n"
+                for n in range(1, 6):
+                    os.chmod(mine / "f", 0o600 + n)
+                    wait_for(lambda: (theirs / "f").stat().st_mode & 7 == n, 20, "the new mode")
+                    with open(mine / "f", "a") as log:
+                        log.write(f"{n}\n")
+                    assert wait_for(tail.read, 20, "the new line") == f"{n}\n"
+            if EXPIRES_NAMES:
+                (mine / "f").rename(mine / "g")
+                wait_for(lambda: not (theirs / "f").exists(), 20, "the end of the old name")
+
+
+@promise
+def a_file_that_is_opened_after_its_close_elsewhere_is_never_too_short():
+    with cluster() as c:
+        a, b = top(c), top(c)
+        for n in range(1, 600):
+            (a / "f").write_bytes(b"x" * n)
+            assert len((b / "f").read_bytes()) == n
+
+
+@promise
+def a_listing_has_each_lasting_name_once_while_others_come_and_go():
+    with cluster() as c:
+        a, b = top(c, "durable=fsync"), top(c)
+        folder = leased(a)
+        lasting = [f"lasting-{n:04}" for n in range(2500)]
+        for n, name in enumerate(lasting):
+            os.symlink("x", folder / name)
+            os.symlink("x", folder / f"passing-{n}")
+        for first, listed in enumerate((folder, b / folder.name)):
+            seen = []
+            for n, entry in enumerate(os.scandir(listed)):
+                seen.append(entry.name)
+                if n % 50 == first:
+                    os.rename(folder / f"passing-{n // 25 + first}", folder / f"new-{n}")
+            assert len(set(seen)) == len(seen) and sorted(name for name in seen if name.startswith("lasting")) == lasting
+
+
+@promise
+def close_waits_for_the_shard_by_default_and_only_fsync_does_with_durable_fsync():
+    with cluster() as c:
+        for option, steps_without_shard in (("durable=close", []), ("durable=fsync", ["close", "rename"])):
+            folder, steps = leased(top(c, option)), []
+            (folder / "first").write_text("the mount knows the policy now")
+            at = os.open(folder, os.O_RDONLY)
+            os.fsync(at)
+
+            def work():
+                os.close(os.open("new", os.O_WRONLY | os.O_CREAT | os.O_EXCL, dir_fd=at))
+                steps.append("close")
+                os.rename("new", "final", src_dir_fd=at, dst_dir_fd=at)
+                steps.append("rename")
+                os.fsync(at)
+                steps.append("fsync")
+            worker = threading.Thread(target=work)
+            with stopped(c.pid("shard-0")):
+                worker.start()
+                wait_for(lambda: steps == steps_without_shard, 20, f"the steps of {option}")
+                worker.join(1)
+                assert steps == steps_without_shard, steps
+            worker.join()
+            os.close(at)
+            assert steps[-1] == "fsync" and c.skua("ls", f"/top/{folder.name}").stdout.split() == [b"final", b"first"]
+
+
+@promise
+def a_holder_that_dies_leaves_a_prefix_and_one_that_slept_reports_its_losses():
+    with cluster() as c:
+        killed, asleep, other = top(c, "durable=fsync"), top(c, "durable=fsync", "dev_fuse"), top(c)
+        left, killed_pid, asleep_pid = leased(killed), driver(str(killed.parent)), driver(str(asleep.parent))
+        for n in range(300):
+            with open(left / "new", "x") as f:
+                f.write(str(n))
+                if n == 100:
+                    f.flush()
+                    os.fsync(f.fileno())
+            os.rename(left / "new", left / str(n))
+        os.kill(killed_pid, signal.SIGKILL)
+        lost = leased(asleep)
+        at = os.open(lost, os.O_RDONLY)
+        with contextlib.ExitStack() as sleep:
+            with stopped(c.pid("shard-0")):
+                for _ in range(3):      # a batch removes a name only once, so these cannot all be under way
+                    os.symlink("x", "name", dir_fd=at)
+                    os.unlink("name", dir_fd=at)
+                os.symlink("x", "last", dir_fd=at)
+                sleep.enter_context(stopped(asleep_pid))
+            survived = sorted(int(name) for name in os.listdir(other / left.name) if name != "new")
+            assert len(survived) >= 100 and survived == list(range(len(survived))), survived
+            assert all((other / left.name / str(n)).read_text() == str(n) for n in survived)
+            seen = sorted(os.listdir(other / lost.name))
+        assert fails(os.fsync, at)
+        os.close(at)
+        assert sorted(os.listdir(lost)) == seen and "last" not in seen
+        wait_for(lambda: f"not committed: /top/{lost.name}/" in c.status_text(), 20, "the paths in `skua status`")
+        assert b"not committed" in c.skua("umount", asleep.parent, check=False).stderr
+        c.skua("admin", "fsck")
+
+
+def fails(call, *arguments):
+    try:
+        call(*arguments)
+        return False
+    except OSError:
+        return True
+
+
+@promise
+def a_file_whose_commit_failed_after_its_close_replaces_nothing():
+    with cluster(disks=3) as c:
+        folder = leased(top(c, "durable=fsync", "soft", "timeout=5"))
+        (folder / "good").write_text("good")
+        with open(folder / "new", "xb", buffering=0) as f:
+            f.write(bytes(1 << 20))
+            for n in range(3):
+                os.kill(c.pid(f"blocks-{n}"), signal.SIGKILL)
+        assert fails(os.unlink, folder / "good"), "as gzip would"
+        for _ in range(2):
+            assert fails(os.rename, folder / "new", folder / "good") and fails(os.link, folder / "new", folder / "object")
+        for path in (folder / "new", folder):
+            assert run("sync", path, check=False).returncode != 0, path
+        assert (folder / "good").read_text() == "good"
+        os.unlink(folder / "new")
+
+
+def take_turns(mounts, seed, turns, between):
+    """Random operations, by one mount after the other, beside the same ones on a local directory."""
+    with tempfile.TemporaryDirectory(prefix="skua-twin-") as local:
+        name = leased(mounts[0]).name + "/root"
+        for root in (mounts[0], local):
+            os.makedirs(f"{root}/{name}")
+        twins = Twins(None, None, seed)
+        try:
+            for turn in range(turns):
+                twins.roots = (f"{mounts[turn % 2]}/{name}", f"{local}/{name}")
+                between(twins, turn)
+                twins.run(twins.random.choice((1, 5, 30)) if turn else 200)
+                twins.close_all()
+            twins.compare()
+        finally:
+            twins.abandon()
+
+
+@promise
+def two_mounts_answer_like_one_directory_while_leaders_disks_and_lease_holders_are_killed():
+    rng = random.Random(1)
+    with cluster(disks=8, replicas=3) as c:
+        dead = []
+
+        def fault(twins, turn):
+            if turn == 1 and twins.seed % 2 == 1:   # the first mount has made the tree, and holds its leases
+                os.kill(driver(str(mounts[0].parent)), signal.SIGKILL)
+                mounts[0] = top(c, *NO_CACHES)
+            elif turn % 30 == 15:
+                dead.append(rng.choice([leader(c, "shard", rng.randrange(2)), leader(c, "cdc"), f"blocks-{rng.randrange(8)}"]))
+                c.kill(dead[-1])
+            elif turn % 30 == 29:
+                c.start(dead.pop())
+                healthy(c)
+        mounts = [top(c, *NO_CACHES), top(c, "dev_fuse", *NO_CACHES)]
+        for seed in range(20 if LONG else 2):
+            take_turns(mounts, seed, 60, fault)
+        c.skua("admin", "fsck")
+
+
+@promise
+def a_mount_with_durable_fsync_answers_like_a_local_directory_and_others_see_the_same():
+    def agree(twins, _):
+        wait_for(lambda: not differences(tree(twins.roots[0]), tree(twins.roots[1])), 20, "the same tree")
+    with cluster() as c:
+        mounts = [top(c, "durable=fsync"), top(c)]
+        for seed in range(100 if LONG else 10):
+            take_turns(mounts, seed, 2, agree)
+
+
+@promise
+def many_writers_spread_their_directories_over_the_shards():
+    with cluster(shards=8) as c:
+        mounts, used = [top(c) for _ in range(6)], set()
+
+        def spread():
+            for mount in mounts:
+                (mount / f"file-{time.monotonic_ns()}").touch()
+                used.add(os.stat(tempfile.mkdtemp(dir=mount)).st_ino & SHARD)
+            return len(used) == 8
+        wait_for(spread, 60, "directories in all shards")
+
+
+main()

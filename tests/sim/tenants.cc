@@ -1,0 +1,151 @@
+#include "tests/sim/tenants.h"
+
+namespace skua::sim {
+
+namespace {
+constexpr u32 kTenants = 4;
+constexpr u64 kMostDeeds = 150; // in a run, whose log segments are small
+constexpr client::Owner kTenantOwner{1, 1};
+
+Task<> doze(ClientLife& life, u64 ns) {
+    auto wait = life.stop.wait(life.clock, ns);
+    (void)co_await wait;
+    co_return Ok{};
+}
+
+void evict(const std::weak_ptr<ClientLife>& tenant) {
+    if (const auto life = tenant.lock(); life && !life->dead) life->die();
+}
+} // namespace
+
+Tenants::Tenants(Cluster& cluster) : cluster_(cluster), world_(cluster.world), random_(cluster.world.seed() ^ 0x6c65617365) {}
+
+void Tenants::begin() {
+    for (u32 i = 0; i < kTenants; i++) live(++cluster_.nodes);
+}
+
+void Tenants::end() {
+    ended_ = true;
+    for (const Tenant& tenant : tenants_) evict(tenant.life);
+}
+
+void Tenants::live(u32 node) {
+    if (ended_) return;
+    net::CallerLimits limits;
+    limits.total_ns = random_.oneIn(2) ? kSecond : kMinute; // after this, a batch is sent again as a new request
+    const i64 rate = cluster_.drifting ? static_cast<i64>(random_.below(200'001)) - 100'000 : 0;
+    const auto life = std::make_shared<ClientLife>(cluster_, node, limits, rate);
+    life->self = life;
+    Tenant& me = tenants_.emplace_back(Tenant{life, node});
+    client::Metadata& metadata = life->client.metadata;
+    metadata.watches().start({[this, &me](const shard::Notice& notice) { me.notices += notice.inode == home_; },
+                              [this, &me](ShardId shard) { me.notices += shard == home_.shard(); }});
+    metadata.leases().start(client::Commit::kLater, [this, &me](const shard::Decision&, const Error& why) {
+        me.losses++;
+        world_.count("a holder hears that its decisions are lost");
+        for (const Code never : {Code::Exists, Code::NotFound, Code::NotPermitted, Code::Invalid})
+            if (why.detail.contains(Error(never).message())) world_.fail(why.detail);
+    });
+    life->tasks.spawn(work(life, me));
+}
+
+Task<> Tenants::work(std::shared_ptr<ClientLife> life, Tenant& me) {
+    Result<> started = Code::Unavailable;
+    while (!started && !life->dead) started = co_await life->client.start(10 * kMinute);
+    while (!life->dead) {
+        if (world_.quiet || names_ > kMostDeeds) {
+            co_await doze(*life, kMinute);
+        } else if (home_.none()) {
+            const std::string name = fmt::format("tenants-{}", ++names_);
+            const auto made = co_await life->client.metadata.mkdir(kRoot, name, 0755, kTenantOwner);
+            if (made && home_.none()) home_ = made->inode;
+        } else if (rooms_.empty() || random_.oneIn(3)) {
+            co_await fill(*life, me);
+        } else if (random_.oneIn(3)) {
+            co_await watch(*life, me);
+        } else {
+            Room& lately = rooms_[rooms_.size() - 1 - random_.below(std::min<u64>(rooms_.size(), 4))];
+            co_await visit(*life, me, lately);
+        }
+        co_await doze(*life, random_.below(2 * kSecond));
+    }
+    co_return Ok{};
+}
+
+void Tenants::mishap(ClientLife& life, Tenant& me) {
+    if (random_.oneIn(100)) {
+        world_.count("fault a client stopped while it has leases");
+        cluster_.stop(life.clock, me.node, random_.below(kMinute));
+    } else if (random_.oneIn(300)) {
+        world_.count("fault crash of a client that has leases");
+        world_.after(0, [victim = me.life] { evict(victim); }); // not from within
+        world_.after(1 + random_.below(20 * kSecond), [this, node = me.node] { live(node); });
+    }
+}
+
+Task<> Tenants::fill(ClientLife& life, Tenant& me) {
+    client::Metadata& metadata = life.client.metadata;
+    const std::string name = fmt::format("room-{}", ++names_);
+    const auto made = co_await metadata.mkdir(home_, name, 0755, kTenantOwner);
+    if (!made || !metadata.leases().holds(made->inode)) co_return Ok{};
+    world_.count("a directory is leased");
+    Room& room = rooms_.emplace_back(Room{made->inode, &me});
+    const u64 losses = me.losses, count = random_.below(40);
+    while (room.made < count && me.losses == losses && !life.dead) {
+        const std::string next = std::to_string(room.made);
+        const auto link = co_await metadata.symlink(room.dir, next, name, kTenantOwner);
+        if (!link || life.dead) co_return Ok{};
+        room.made++;
+        mishap(life, me);
+        co_await doze(life, 1 + random_.below(60 * kMillisecond));
+    }
+    const auto synced = co_await metadata.leases().settle(room.dir.shard());
+    if (!synced || me.losses != losses) co_return Ok{};
+    if (room.incomplete) world_.fail("a visitor has missed names that the holder of the lease had made before");
+    room.durable = room.made;
+    co_return Ok{};
+}
+
+Task<> Tenants::visit(ClientLife& life, Tenant& me, Room& room) {
+    if (room.holder == &me) co_return Ok{};
+    const Room before = room;
+    const auto listed = co_await life.client.metadata.readDir(room.dir, 0, 100);
+    if (!listed) co_return Ok{};
+    world_.count("a client looks into a directory that another one has leased");
+    if (const auto holder = room.holder->life.lock(); holder && holder->client.metadata.leases().holds(room.dir))
+        world_.fail("a client has listed a directory while another one relies on its lease");
+    const u64 count = listed->entries.size();
+    // A holder that has been told of a loss may have gone on with the next name.
+    for (const shard::DirEntry& entry : listed->entries)
+        if (std::stoull(entry.name) >= count && room.holder->losses == 0)
+            world_.fail("a directory has no prefix of what its holder made");
+    if (count < before.durable) world_.fail("names are gone that were seen or synced");
+    room.durable = std::max(room.durable, count);
+    room.incomplete = room.incomplete || count < before.made;
+    co_return Ok{};
+}
+
+Task<> Tenants::watch(ClientLife& life, Tenant& me) {
+    client::Metadata& metadata = life.client.metadata;
+    const client::Watches::Asking keeps_watching(metadata.watches(), home_.shard());
+    const u64 notices = me.notices, begun = world_.now();
+    const auto first = co_await metadata.getAttr(home_);
+    co_await doze(life, random_.below(8 * kSecond));
+    const auto second = co_await metadata.getAttr(home_);
+    if (!first || !second || first->uid == second->uid || world_.now() > begun + 20 * kSecond) {
+        shard::SetAttr set;
+        set.inode = home_;
+        set.uid = static_cast<u32>(++names_) * 1000 + me.node;
+        (void)co_await metadata.setAttr(set);
+        co_return Ok{};
+    }
+    if (second->uid % 1000 == me.node) co_return Ok{}; // its own change, which has arrived late
+    world_.count("a watched directory has changed");
+    for (int polls = 0; me.notices == notices && !life.dead; polls += metadata.watches().alive(home_.shard())) {
+        if (polls == 2) world_.fail("a watch is alive, and has missed a change");
+        co_await doze(life, 10 * kSecond);
+    }
+    co_return Ok{};
+}
+
+} // namespace skua::sim

@@ -1,0 +1,35 @@
+#!/usr/bin/env python3
+"""Stores the cluster of a new format: opens the previous one, raises its level, adds what the new level can store, and kills it.
+
+    python3 tests/stored/make.py 4
+"""
+import fcntl, glob, os, shutil, sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from harness import run, wait_for
+from stored.manifest import manifest
+from stored.opened import STORED, open_stored
+
+LEVEL = int(sys.argv[1])
+TO = f"{STORED}/format-{LEVEL}"
+
+with open_stored(f"format-{LEVEL - 1}") as c:
+    wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
+    c.wait_for_level()
+    c.skua("mkdir", f"/level-{LEVEL}")
+    c.skua("policy", "set", f"/level-{LEVEL}", "inline=64K")
+    folder = f"{c.mount('-o', 'durable=fsync')}/level-{LEVEL}"
+    run("sh", "-ec", """mkdir -p leased/a leased/gone acl; cd leased; rmdir gone; seq 9000 > small; cp small a/copy; mv a/copy a/moved
+                        ln small hard; ln -s small link; seq 8000 > a/moved; cd ../acl; setfacl -m d:u:1001:rw .; echo x > f""", cwd=folder)
+    with open(f"{folder}/leased/small", encoding="ascii") as f:
+        fcntl.flock(f, fcntl.LOCK_EX)
+    c.unmount()
+    os.makedirs(TO, exist_ok=True)
+    with open(f"{TO}/manifest.txt", "w", encoding="utf-8") as f:
+        f.write("\n".join(manifest(c.mount())) + "\n")
+    c.unmount()
+    shutil.copy(f"{STORED}/format-{LEVEL - 1}/versions.txt", TO)
+    for command in glob.glob(f"{c.dir}/run/*.cmd"):
+        c.kill(os.path.basename(command)[:-4])
+        run("sed", "-i", f"s#{c.dir}#/srv/skua/c#g; s#{c.build}#/usr/libexec/skua#g", command)
+    run("tar", "-S", "-I", "zstd -12", "-cf", f"{TO}/store.tar.zst", "--exclude=logs/*", "--transform=s#^cluster#c#", "-C", c.scratch, "cluster", timeout=600)
