@@ -139,7 +139,8 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
         if (there && !there->inode.isDirectory()) (void)co_await hold(there->inode);
     }
     // The coordinator moves one directory at a time. A read recalls the lease first, so that other moves do not wait for that.
-    if (moved.isDirectory() && (moved.counter() & InodeId::kByShard)) (void)co_await getPolicy(moved);
+    const bool maybe_leased = moved.isDirectory() && (moved.counter() & InodeId::kByShard);
+    if (maybe_leased) (void)co_await getPolicy(moved);
     cdc::Rename request{from_dir, from_name, to_dir, to_name, moved, flags.no_replace};
     CO_TRY(auto reply, co_await leases_.mutate(kCoordinatorGroup, request));
     if (moved.shard() != to_dir.shard() && (same_dir || !moved.isDirectory())) {

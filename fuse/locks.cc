@@ -56,12 +56,33 @@ Task<Result<>> release(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> 
     co_return written ? released : written;
 }
 
+// A new cluster reaches the level of locks some seconds after its start. Until then, two mounts could grant the same lock.
+Task<Result<std::optional<Attributes>>> setAtShard(Mount& mount, InodeId inode, FileLock wanted) {
+    constexpr u64 kLevelWithin = 15 * kSecond, kAskAgain = 100 * kMillisecond;
+    std::optional<Monotonic>& until = mount.lockWaits.levelUntil;
+    for (;;) {
+        auto set = co_await mount.client.metadata.locks().set(inode, wanted);
+        if (set.code() != Code::NotSupported) co_return set;
+        if (!until) {
+            const registry::GetLevels ask;
+            const auto levels = co_await mount.client.metadata.caller().query(kRegistryGroup, ask);
+            const auto ready = [](const registry::ServerLevel& server) { return server.format >= shard::SetLock::kSince; };
+            const bool begins = levels && (levels->listening || std::ranges::any_of(levels->servers, ready));
+            until = {mount.clock.now().value + (begins ? kLevelWithin : 0)};
+            log::warn("locks hold between mounts only once the cluster uses level 4; see `skua admin upgrade`");
+        }
+        if (mount.clock.now() >= *until) co_return set;
+        Sleep nap(mount.clock, kAskAgain);
+        co_await nap;
+    }
+}
+
 // With the file's turn. What others wrote under earlier locks is seen here afterwards, also under changes that are not committed.
 Task<Result<>> take(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted) {
     mount.client.metadata.leases().letGo(node->id);
     CO_TRY_OK(co_await mount.makeDurable(node));
     if (!keptHere(*node)) {
-        auto set = co_await mount.client.metadata.locks().set(node->id, wanted);
+        auto set = co_await setAtShard(mount, node->id, wanted);
         if (set) {
             Result<> seen = Ok{};
             if (node->content && node->content->dirty())

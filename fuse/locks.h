@@ -34,7 +34,8 @@ struct LocksOfFile {
 // Programs that wait for locks. Each keeps a place of the kernel's queue, so there must be places for others (session.h).
 struct LockWaits {
     u32 waiting = 0;
-    std::map<u64, u64> on; // owner of fcntl() locks -> the owner here that it waits for
+    std::map<u64, u64> on;               // owner of fcntl() locks -> the owner here that it waits for
+    std::optional<Monotonic> levelUntil; // until then, locks wait for a level that is about to begin
     bool circular(u64 owner) const;
 };
 

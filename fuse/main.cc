@@ -195,6 +195,8 @@ Task<> awaitSignal(Life& life) {
 Task<> awaitEnd(Life& life) {
     auto ended = life.session.ended().wait();
     (void)co_await ended;
+    life.mount.client.metadata.watches().stop(); // the kernel takes no more notices
+    life.mount.session = nullptr;
     life.told.set();
     co_return Ok{};
 }

@@ -23,6 +23,7 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
       options(std::move(o)),
       nodes(now, static_cast<u64>(options.watched_entry_timeout * kSecond)),
       repeats(now),
+      linkRepeats(now),
       memory(options.dirty_mib << 20) {
     client.metadata.locks().setTold([this](const std::vector<InodeId>& inodes) { locksLost(inodes); });
 }

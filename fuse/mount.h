@@ -131,7 +131,7 @@ public:
     std::function<Task<Result<>>(u64 ino)> dropPages;           // lets the kernel forget what it has of a file; may be null
     u64 handles = 0;                                            // numbers given
     Nodes nodes;
-    Repeats repeats;
+    Repeats repeats, linkRepeats;
     Memory memory;
     fuse_session* session = nullptr; // once mounted
     bool directIo = false;           // the kernel can map files that are open so

@@ -29,6 +29,17 @@ Task<Result<>> checkAll(Mount& mount, NodePtr node, std::vector<Name> names) {
 
 bool oursAlone(const Node& node) { return node.pending || node.dropped; }
 
+Task<Result<>> checkOnce(Mount& mount, NodePtr node, pid_t caller, Repeats& repeats) {
+    if (oursAlone(*node)) co_return Ok{};
+    Result<> named = stale(*node);
+    if (auto names = mount.nodes.usableNames(*node)) named = co_await checkAll(mount, node, std::move(*names));
+    const bool repeated = repeats.take(caller);
+    if (named.code() != Code::Stale) co_return named;
+    if (repeated) co_return Ok{};
+    repeats.refused(caller);
+    co_return named;
+}
+
 } // namespace
 
 void Repeats::refused(pid_t caller) {
@@ -47,14 +58,11 @@ bool Repeats::take(pid_t caller) {
 }
 
 Task<Result<>> checkNames(Mount& mount, NodePtr node, pid_t caller) {
-    if (oursAlone(*node)) co_return Ok{};
-    Result<> named = stale(*node);
-    if (auto names = mount.nodes.usableNames(*node)) named = co_await checkAll(mount, node, std::move(*names));
-    const bool repeated = mount.repeats.take(caller);
-    if (named.code() != Code::Stale) co_return named;
-    if (repeated) co_return Ok{};
-    mount.repeats.refused(caller);
-    co_return named;
+    return checkOnce(mount, std::move(node), caller, mount.repeats);
+}
+
+Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller) {
+    return checkOnce(mount, std::move(node), caller, mount.linkRepeats);
 }
 
 Task<Result<>> checkNamesUnlessOpen(Mount& mount, NodePtr node, pid_t caller) {

@@ -29,6 +29,8 @@ private:
 
 // For a change by path. Stale: the kernel shall look again.
 Task<Result<>> checkNames(Mount& mount, NodePtr node, pid_t caller);
+// The same for link(). Before the kernel repeats it, it looks up the new name and finds nothing, which ends other repeats.
+Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller);
 // For changes that look alike by path and by descriptor (chmod and fchmod), of which the kernel repeats only the former: a
 // process that has the file open means that file.
 Task<Result<>> checkNamesUnlessOpen(Mount& mount, NodePtr node, pid_t caller);

@@ -1,5 +1,6 @@
 #include "raft/cluster_level.h"
 
+#include <algorithm>
 #include "core/base/log.h"
 #include "core/base/version.h"
 
@@ -26,7 +27,8 @@ Task<> ClusterLevel::follow(Server& server) {
             const auto told = co_await registrar_.query(kRegistryGroup, self);
             if (told) {
                 server.setReadyLevel(told->ready);
-                const bool rises = told->ready < told->level || (self.groups != 0 && self.groups < told->ready);
+                const bool rises =
+                    told->ready < std::max(told->level, self.format) || (self.groups != 0 && self.groups < told->ready);
                 soon = co_await take(*told);
                 soon = soon || rises;
             }

@@ -216,7 +216,7 @@ Result<std::string> successorOf(client::Cluster& cluster, const registry::Server
         if (std::ranges::none_of(cluster.map().groups, shared)) return other.name;
     }
     return Error(
-        Code::Conflict,
+        Code::NotPermitted,
         fmt::format("no server can take over all groups of {}; start a new server of the same kind first", leaving.name));
 }
 

@@ -4,6 +4,7 @@
 #include "client/cli/all.h"
 #include "client/cli/cluster_disks.h"
 #include "client/cli/repairs.h"
+#include "core/data/geometry.h"
 
 namespace skua::cli {
 
@@ -19,9 +20,29 @@ Task<Result<>> set(Client& client, BlockServiceId disk, DiskState state) {
     co_return Ok{};
 }
 
+// A drain must leave enough failure domains to write files with the default policy.
+Result<> checkDomainsLeft(Client& client, const std::vector<NamedDisk>& leaving) {
+    std::set<std::string> before, after;
+    for (const auto& [id, disk] : client.cluster.services()) {
+        if (disk.state != DiskState::kUp) continue;
+        before.insert(disk.domain);
+        if (std::ranges::count(leaving, id, [](const NamedDisk& d) { return d.row.id.value; }) == 0) after.insert(disk.domain);
+    }
+    const Policy& policy = client.cluster.defaultPolicy();
+    const Geometry g = geometry::choose(policy, geometry::maxSpan(policy));
+    if (after == before || after.size() >= g.blocks()) return Ok{};
+    const std::string left = fmt::format("the scheme {}+{} needs {} failure domains, and this drain leaves {}", g.data, g.parity,
+                                         g.blocks(), after.size());
+    if (after.size() < client::leastDomains(g))
+        return Error(Code::NotPermitted, left + ", so no file could be written; add a disk first");
+    print(fmt::format("warning: {}; until you add a disk, the drain cannot finish and new files miss blocks\n", left));
+    return Ok{};
+}
+
 Task<Result<>> drain(Client& client, std::string text) {
     CO_TRY_OK(co_await client.cluster.refresh());
     CO_TRY(const auto disks, disksNamed(client.cluster.map(), text));
+    CO_TRY_OK(checkDomainsLeft(client, disks));
     for (const NamedDisk& disk : disks) {
         if (disk.row.state == DiskState::kDead) {
             print(fmt::format("{} is dead and needs no drain: the cluster rebuilds its blocks on other disks\n", disk.text));

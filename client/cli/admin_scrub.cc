@@ -122,6 +122,8 @@ Task<Result<>> scrub(Client& client, net::Pool& pool, std::string text, std::vec
     progress.counted = "blocks";
     for (const NamedDisk& disk : disks) {
         const client::Service* known = client.cluster.service(disk.row.id);
+        const bool replaced = disks.size() > 1 && disk.row.state == registry::DiskState::kDead;
+        if (replaced && (!all.empty() || &disk != &disks.back())) continue;
         if (!known || !known->up) co_return Error(Code::Unavailable, disk.text + " does not answer");
         progress.bytes_total += known->used;
         all.push_back({.disk = disk, .address = known->address, .damaged = {}});

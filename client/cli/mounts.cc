@@ -191,7 +191,7 @@ Result<> mountNow(const std::string& config, const std::string& wanted, const st
     std::vector<MountPoint> known = mountsOf(keeper);
     auto taken = [&](const std::string& n) {
         return std::ranges::any_of(known,
-                                   [&](const MountPoint& m) { return m.name == n && m.point != point && !keeper.gone(m.name); });
+                                   [&](const MountPoint& m) { return m.name == n && m.point != point && (!keeper.gone(m.name) || mountedType(m.point).starts_with("fuse.skua")); });
     };
     bool ended = false;
     for (int i = 1; taken(name); i++) name = "mount-" + std::to_string(i);
@@ -200,7 +200,13 @@ Result<> mountNow(const std::string& config, const std::string& wanted, const st
         name = m.name;
         struct stat st;
         if (keeper.running(name) && mountedType(point).starts_with("fuse.skua")) {
-            if (stat(point.c_str(), &st) == 0) return Ok{}; // the same again
+            if (stat(point.c_str(), &st) == 0) { // the same again
+                const std::string command = readWhole(keeper.path("run/" + name + ".cmd"));
+                if (!std::ranges::all_of(options, [&](const std::string& o) { return command.contains("\n" + o + "\n"); }))
+                    (void)fail(
+                        fmt::format("{} is already mounted, and keeps its options; unmount it first to change them", point));
+                return Ok{};
+            }
             if (!hungUp(errno))
                 return Error(fromErrno(errno),
                              fmt::format("{} is already mounted, but does not work: {}", point, std::strerror(errno)));
@@ -291,7 +297,7 @@ Result<> forgetMount(const LocalCluster& keeper, const std::string& name) {
     keeper.remove(name);
     if (clean) return Ok{};
     Error e(Code::Io);
-    e.detail = fmt::format("{} is unmounted, but {}; the reason is in {}", point,
+    e.detail = fmt::format("{} is unmounted, but {}; its log is {}", point,
                            lost.empty() ? "its driver was killed, and changes that were not stored yet are lost" : lost,
                            keeper.logPath(name));
     return e;

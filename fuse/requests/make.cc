@@ -81,7 +81,7 @@ Task<> link(Mount& mount, Request request, NodePtr node, u64 parent, std::string
         request.fail(ENOENT);
         co_return Ok{};
     }
-    auto named = co_await checkNames(mount, node, request.pid());
+    auto named = co_await checkNamesToLink(mount, node, request.pid());
     if (!named) {
         request.fail(named.error());
         co_return Ok{};

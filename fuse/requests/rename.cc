@@ -58,6 +58,7 @@ Task<Result<>> move(Mount& mount, Names n) {
     if (ours && ours->pending) mount.drop(ours);
     if (!done->none())
         if (const NodePtr gone = mount.nodes.find(*done)) mount.removed(gone);
+    if (flags.exchange) mount.nodes.unhint(n.to_dir->id, n.to);
     // As the kernel does it, too: were this another file by now, its names are checked before it is used.
     if (moved && mount.nodes.hinted(n.from_dir->id, n.from) == moved) {
         mount.nodes.unhint(n.from_dir->id, n.from);

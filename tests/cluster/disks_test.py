@@ -88,6 +88,7 @@ def a_server_with_a_dead_disk_is_drained_and_undrained():
         wait_for(lambda: f"disks 1, 2 ({folder})" in c.skua("admin", "servers").stdout.decode(), 30, "the new disk with its folder")
         wait_for(lambda: f"used, in {folder}\n" in c.skua("status", "-v", check=False).stdout.decode(), 30, "the folder in the status")
         wait_for(lambda: c.skua("admin", "confirm-dead", "--disk", 1, check=False).returncode == 0, 30, "a dead disk")
+        c.cluster("add-disk")       # the only failure domain cannot be drained
         for command, state in (("drain", "draining"), ("undrain", "up")):
             c.skua("admin", command, "blocks-0")
             assert [d["state"] for d in c.status()["disks"] if d["id"] == 2] == [state]

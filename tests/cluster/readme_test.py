@@ -28,7 +28,7 @@ def every_line_of_the_tour_works_after_the_one_before():
     finally:
         run("skua", "cluster", "down", "--force", env=env, cwd=home, check=False)
         shutil.rmtree(home, ignore_errors=True)
-    assert "healthy: 1 machine, 8 disks" in said and "all files are there" in said, said
+    assert "healthy: 1 machine, 8 disks" in said and "the file is complete" in said, said
 
 
 main()

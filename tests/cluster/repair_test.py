@@ -103,9 +103,18 @@ def a_disk_is_replaced_by_an_empty_one_as_the_manual_says():
         c.start("blocks-3")
         replaced = lambda s: s and {d["id"] for d in s["disks"]} == set(range(1, 8)) - {old}
         wait_for(lambda: replaced(whole(c)), 60, "full redundancy on the new disk")
+        c.skua("admin", "scrub", "--now", "blocks-3")
         for name in ("blocks-0", "blocks-1"):
             c.kill(name)
         assert_readable(c, files)
+
+
+@promise
+def a_drain_that_would_stop_all_writing_is_refused():
+    with cluster(6) as c:
+        assert b"warning: the scheme 4+2 needs 6" in c.skua("admin", "drain", "blocks-0").stdout
+        assert b"add a disk first" in c.skua("admin", "drain", "blocks-1", check=False).stderr
+        c.skua("put", "/f", input=bytes(range(256)) * 4000)
 
 
 @promise

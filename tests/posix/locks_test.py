@@ -23,7 +23,7 @@ def two():
     require_mount()
     if cluster is None:
         cluster = Cluster(disks=4, shards=2)
-        cluster.wait_for_level()   # shards keep locks from then on
+        cluster.wait_for_level()
         mount("io_uring")
         mount("dev_fuse")
     return mounts[:2]
@@ -55,6 +55,13 @@ def in_child(f):
     if child == 0:
         os._exit(0 if f() else 1)
     return os.waitpid(child, 0)[1] == 0
+
+
+@promise
+def a_lock_is_not_granted_twice_in_the_first_seconds_of_a_cluster():
+    with Cluster(disks=3, shards=1) as c:
+        a, b = c.another_mount(), c.another_mount()
+        assert run("flock", f"{a}/lock", "flock", "-n", "-E", "7", f"{b}/lock", "true", check=False).returncode == 7
 
 
 @promise

@@ -20,6 +20,7 @@ def cluster(**how):
         c.wait_for_level()
         c.skua("mkdir", "/top")     # directories in the root are never leased
         yield c
+    assert c.scratch not in Path("/proc/mounts").read_text(), "`cluster down` has left a mount behind"
 
 
 def top(c, *options):
@@ -58,9 +59,10 @@ def changes_by_another_mount_end_long_caches():
                     with open(mine / "f", "a") as log:
                         log.write(f"{n}\n")
                     assert wait_for(tail.read, 20, "the new line") == f"{n}\n"
-            if EXPIRES_NAMES:
                 (mine / "f").rename(mine / "g")
-                wait_for(lambda: not (theirs / "f").exists(), 20, "the end of the old name")
+                if EXPIRES_NAMES:
+                    wait_for(lambda: not (theirs / "f").exists(), 20, "the end of the old name")
+                os.link(theirs / "g", theirs / "h")     # the old name does not make the file stale
 
 
 @promise

@@ -126,6 +126,10 @@ Task<bool> DiskFaults::isEmpty(BlockServiceId disk) {
     for (u16 s = 0; s < cluster_.config.shards; s++) {
         const ShardId shard{s};
         const std::set<BlockId> before = cluster_.spans->on(shard, disk);
+        // A follower may have applied a commit before the leader. After this entry, the leader has it, too.
+        const shard::Hold nothing;
+        const auto logged = co_await caller().mutate(groupOf(shard), nothing);
+        if (!logged) co_return false;
         shard::GetRepairs ask;
         ask.disks.push_back(disk);
         const auto reply = co_await caller().query(groupOf(shard), ask);

@@ -86,10 +86,15 @@ void Tenants::mishap(ClientLife& life, Tenant& me) {
 Task<> Tenants::fill(ClientLife& life, Tenant& me) {
     client::Metadata& metadata = life.client.metadata;
     const std::string name = fmt::format("room-{}", ++names_);
-    const auto made = co_await metadata.mkdir(home_, name, 0755, kTenantOwner);
-    if (!made || !metadata.leases().holds(made->inode)) co_return Ok{};
+    // Not Metadata::mkdir: it asks the registry for the level, and here only the groups know it.
+    const auto id = co_await metadata.reservations().take(home_.shard());
+    if (!id) co_return Ok{};
+    const InodeId dir = InodeId::make(InodeType::kDirectory, id->counter | InodeId::kByShard, home_.shard());
+    const shard::MakeDirHere request{home_, name, id->reservation(), dir, 0755, 1, 1};
+    const auto made = co_await metadata.leases().mutate(groupOf(dir.shard()), request);
+    if (!made || !metadata.leases().holds(dir)) co_return Ok{};
     world_.count("a directory is leased");
-    Room& room = rooms_.emplace_back(Room{made->inode, &me});
+    Room& room = rooms_.emplace_back(Room{dir, &me});
     const u64 losses = me.losses, count = random_.below(40);
     while (room.made < count && me.losses == losses && !life.dead) {
         const std::string next = std::to_string(room.made);

@@ -103,7 +103,7 @@ TEST(Open, RefusesAFileThatHasAnotherNameByNow) {
                 EXPECT_NE(now, old);
                 EXPECT_EQ(w.open(now, kCat), Code::Ok);
                 EXPECT_EQ(w.open(old, kShell), Code::Stale) << "the kernel may not have taken that in yet";
-                w.pass(10 * kSecond);
+                w.pass(12 * kSecond);
                 EXPECT_EQ(w.open(old, kCat), Code::Ok) << "by now it knows no name of it";
             }
         }
@@ -121,7 +121,7 @@ TEST(Open, ChecksEveryNameByWhichTheKernelMayHaveComeToAFile) {
     EXPECT_EQ(w.open(node, kCat), Code::Stale) << "by a or by b: only the kernel knows";
     EXPECT_EQ(w.look(kRoot, "b"), node);
     EXPECT_EQ(w.open(node, kCat), Code::Ok) << "it is there under its other name";
-    w.pass(10 * kSecond);
+    w.pass(12 * kSecond);
     EXPECT_EQ(w.look(kRoot, "b"), node);
     EXPECT_EQ(w.open(node, kCat), Code::Ok) << "the kernel does not use a any more without asking";
     // Too many to check each: the kernel is made to say which one it means.
@@ -131,7 +131,7 @@ TEST(Open, ChecksEveryNameByWhichTheKernelMayHaveComeToAFile) {
     }
     EXPECT_EQ(w.open(node, kCat), Code::Stale);
     EXPECT_EQ(w.open(node, kCat), Code::Ok);
-    w.pass(10 * kSecond);
+    w.pass(12 * kSecond);
     EXPECT_EQ(w.open(node, kCat), Code::Ok);
 }
 
