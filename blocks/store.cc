@@ -180,12 +180,15 @@ Task<> Store::stop() {
 
 // Once a second: how full the file system is, and open blocks that nothing was heard of.
 Task<> Store::maintain() {
+    constexpr u64 kSlept = 30 * kSecond; // between two turns: the machine slept, and the disk had no chance to answer
+    Monotonic last = ring_.now();
     while (!stopping_.isSet()) {
         auto rest = stopping_.wait(ring_, kSecond);
         (void)co_await rest;
         if (stopping_.isSet()) break;
         const Monotonic now = ring_.now();
-        if (answered_ == Monotonic{}) answered_ = now;
+        const bool slept = now.value - std::exchange(last, now).value > kSlept;
+        if (answered_ == Monotonic{} || (slept && present_)) answered_ = now;
         if (!std::exchange(looking_, true)) tasks_.spawn(lookAtDisk()); // on a disk that hangs it never returns
         const bool answers = now.value < answered_.value + options_.silent_ns;
         if ((mounted_ && answers) != present_) {

@@ -190,8 +190,9 @@ Result<> mountNow(const std::string& config, const std::string& wanted, const st
     std::string name = "mount";
     std::vector<MountPoint> known = mountsOf(keeper);
     auto taken = [&](const std::string& n) {
-        return std::ranges::any_of(known,
-                                   [&](const MountPoint& m) { return m.name == n && m.point != point && (!keeper.gone(m.name) || mountedType(m.point).starts_with("fuse.skua")); });
+        return std::ranges::any_of(known, [&](const MountPoint& m) {
+            return m.name == n && m.point != point && (!keeper.gone(m.name) || mountedType(m.point).starts_with("fuse.skua"));
+        });
     };
     bool ended = false;
     for (int i = 1; taken(name); i++) name = "mount-" + std::to_string(i);

@@ -34,6 +34,7 @@ def files_that_were_being_written_are_whole_after_hours_of_sleep():
         assert copy.wait(timeout=60) == 0
         for name in ("f0", "f1", "copy"):
             assert c.skua("cat", f"/{name}").stdout == piece * 80, name
+        assert not any("disk does not respond" in c.log(f"blocks-{n}") for n in range(3))
 
 
 main()
