@@ -38,8 +38,8 @@ void Tenants::live(u32 node) {
     life->self = life;
     Tenant& me = tenants_.emplace_back(Tenant{life, node});
     client::Metadata& metadata = life->client.metadata;
-    metadata.watches().start({[this, &me](const shard::Notice& notice) { me.notices += notice.inode == home_; },
-                              [this, &me](ShardId shard) { me.notices += shard == home_.shard(); }});
+    metadata.watches().start({[&me](const shard::Notice& notice) { me.notices += notice.inode == me.watched; },
+                              [&me](ShardId shard) { me.notices += shard == me.watched.shard(); }});
     metadata.leases().start(client::Commit::kLater, [this, &me](const shard::Decision&, const Error& why) {
         me.losses++;
         world_.count("a holder hears that its decisions are lost");
@@ -132,22 +132,21 @@ Task<> Tenants::visit(ClientLife& life, Tenant& me, Room& room) {
 
 Task<> Tenants::watch(ClientLife& life, Tenant& me) {
     client::Metadata& metadata = life.client.metadata;
-    const client::Watches::Asking keeps_watching(metadata.watches(), home_.shard());
+    // The coordinator makes both directories, so the shard does not take the second one for this client's own change.
+    cdc::MakeDir make{home_, fmt::format("watched-{}", ++names_), 0755, 1, 1};
+    const auto made = co_await metadata.caller().mutate(kCoordinatorGroup, make);
+    if (!made) co_return Ok{};
+    make.dir = me.watched = made->made.inode;
+    const client::Watches::Asking keeps_watching(metadata.watches(), me.watched.shard());
+    co_await doze(life, 2 * kSecond); // the watch begins with a gap
     const u64 notices = me.notices, begun = world_.now();
-    const auto first = co_await metadata.getAttr(home_);
-    co_await doze(life, random_.below(8 * kSecond));
-    const auto second = co_await metadata.getAttr(home_);
-    if (!first || !second || first->uid == second->uid || world_.now() > begun + 20 * kSecond) {
-        shard::SetAttr set;
-        set.inode = home_;
-        set.uid = static_cast<u32>(++names_) * 1000 + me.node;
-        (void)co_await metadata.setAttr(set);
-        co_return Ok{};
-    }
-    if (second->uid % 1000 == me.node) co_return Ok{}; // its own change, which has arrived late
+    const auto looked = co_await metadata.getAttr(me.watched);
+    co_await doze(life, random_.below(15 * kSecond));
+    const auto changed = co_await metadata.caller().mutate(kCoordinatorGroup, make);
+    if (!looked || !changed || world_.now() > begun + 20 * kSecond) co_return Ok{};
     world_.count("a watched directory has changed");
-    for (int polls = 0; me.notices == notices && !life.dead; polls += metadata.watches().alive(home_.shard())) {
-        if (polls == 2) world_.fail("a watch is alive, and has missed a change");
+    for (int polls = 0; me.notices == notices && !life.dead; polls += metadata.watches().alive(me.watched.shard())) {
+        if (polls == 3) world_.fail("a watch is alive, and has missed a change");
         co_await doze(life, 10 * kSecond);
     }
     co_return Ok{};

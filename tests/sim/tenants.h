@@ -23,7 +23,8 @@ private:
     struct Tenant {
         std::weak_ptr<ClientLife> life;
         u32 node = 0;
-        u64 losses = 0, notices = 0; // notices about home_
+        u64 losses = 0, notices = 0; // notices about `watched`
+        InodeId watched{};
     };
     struct Room {
         InodeId dir;

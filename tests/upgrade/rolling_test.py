@@ -144,11 +144,16 @@ class Rolling:
             assert longest <= FAILOVER, f"{what}: a client waited for {longest:.1f} s; a failover takes {FAILOVER} s at most"
 
 
+def raise_level(c):
+    wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
+    c.wait_for_level()
+
+
 def upgrade_and_back(release):
     old, new = programs(release), BUILD
     with Cluster(disks=DISKS, shards=2, replicas=3, build=old) as c:
         if release != FIRST:
-            c.wait_for_level()
+            raise_level(c)
         r = Rolling(c, old, new)
         with r.load():
             for name in ("shard-0", "cdc-0", "shard-1", "registry-0", "shard-2"):   # what a failover is here and now
@@ -160,8 +165,7 @@ def upgrade_and_back(release):
                 r.all_to(build)
             r.no_long_pause("upgrade" if build == new else "downgrade")
         with r.load():
-            wait_for(lambda: c.by(new).skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
-            c.by(new).wait_for_level()
+            raise_level(c.by(new))
             for name in ("shard-0", "shard-1", "registry-0"):
                 r.restart(name, new, kill=True)
                 r.healthy()
