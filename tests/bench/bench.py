@@ -359,14 +359,14 @@ def main():
         page = os.path.join(ROOT, "docs/benchmarks.md")
         text = open(page).read()
         stamp = time.strftime("%Y-%m-%d") + ", " + subprocess.run(["git", "rev-parse", "--short", "HEAD"], cwd=ROOT, capture_output=True, text=True).stdout.strip()
-        stamp += f", while the hypervisor gave {stolen:.0f} % of the processors to others"
+        stamp += f", with {stolen:.0f} % CPU steal"
         begin, end = "<!-- figures: make bench-record -->", "<!-- end of figures -->"
         before, rest = text.split(begin, 1)
         old, after = rest.split(end, 1)
         rows = {r["name"]: f"| {r['name']} | {r['value']:.2f} {r['unit']} | {r['bound']} | {'yes' if r['holds'] else 'no'} | {r['detail']} |\n" for r in results}
         if args.only:   # the other rows stay, with their date
             kept = {line.split(" | ")[0][2:]: line + "\n" for line in old.splitlines() if line.startswith("| ") and not line.startswith("| what |")}
-            stamp += f" ({args.only.replace(',', ', ')}); the others " + old.split("Taken ", 1)[1].split(".\n", 1)[0].split("; the others ")[-1]
+            stamp += f" (parts: {args.only.replace(',', ', ')}); all other rows: " + old.split("Taken ", 1)[1].split(".\n", 1)[0].split("; all other rows: ")[-1]
             rows = {**kept, **rows}
         table = "| what | value | goal | reached | details |\n|---|---|---|---|---|\n" + "".join(rows.values())
         open(page, "w").write(f"{before}{begin}\nTaken {stamp}.\n\n{table}{end}{after}")
