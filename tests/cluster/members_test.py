@@ -76,16 +76,18 @@ def another_server_takes_the_place_of_one_that_runs():
             settled(c)
             for g in c.status()["groups"]:
                 assert "shard-0" not in g["members"], g
+            wait_for(lambda: "registered id=" in c.log("shard-0").partition("beginning anew")[2], 60, "the old one as an empty server")
             c.kill("shard-0")
+            c.skua("admin", "remove-server", "shard-0")
+            wait_for(lambda: all(s["name"] != "shard-0" for s in c.status()["servers"]), 60, "the old one gone from the map")
             c.kill("shard-1")       # two of the three that are left are a majority
             c.skua("mkdir", "/after")
             c.start("shard-1")
-            wait_for(lambda: all(s["name"] != "shard-0" for s in c.status()["servers"]), 30, "the old one gone from the map")
             # It comes back with what it had, and is a new server then, that may take another one's place.
             pid = c.start("shard-0") and c.pid("shard-0")
             address = open(f"{c.dir}/run/shard-0.addr").read()
             wait_for(lambda: any(s["name"] == "shard-0" for s in c.status()["servers"]), 20, "the old one as a new one")
-            assert "beginning anew" in c.log("shard-0") and c.pid("shard-0") == pid and open(f"{c.dir}/run/shard-0.addr").read() == address
+            assert c.log("shard-0").count("beginning anew") == 2 and c.pid("shard-0") == pid and open(f"{c.dir}/run/shard-0.addr").read() == address
             c.skua("admin", "replace-server", "shard-1", "--with", "shard-0")
             settled(c)
             assert all(set(g["members"]) == {"shard-0", "shard-2", "shard-3"} for g in c.status()["groups"] if g["kind"] == "shard")
