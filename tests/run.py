@@ -70,8 +70,12 @@ def run(name, command, limit_s):
     return out
 
 
+# Slow, and they rarely fail.
+ONLY_LONG = ["tests/cluster/" + name for name in ("cuts_test.py", "kills_test.py", "start_test.py", "systemd_test.py")]
+
+
 def python(pattern):
-    return [(p, [sys.executable, p]) for p in sorted(glob.glob(pattern))]
+    return [(p, [sys.executable, p]) for p in sorted(glob.glob(pattern)) if args.long or p not in ONLY_LONG]
 
 
 def build(*parts):

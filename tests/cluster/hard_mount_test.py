@@ -102,7 +102,8 @@ def a_mount_without_its_metadata_servers_waits_says_so_and_goes_on_when_they_are
         assert all(p.wait(timeout=20) == 0 for p in programs)
         assert b"f\n" in programs[0].stdout.read()
         wait_for(lambda: not waiting(), 10, "nobody waiting")
-        assert c.log("mount").count("nobody waits for metadata servers any more") == 1
+        # The mount's own question for free space may be answered later than the programs.
+        assert wait_for(lambda: c.log("mount").count("nobody waits for metadata servers any more"), 20, "the line in the log") == 1
         assert c.skua("cat", "/newer").stdout == b"y" * 100
 
 
