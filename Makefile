@@ -2,7 +2,7 @@
 #
 #   make               build the binaries into build/release/
 #   make demo          build, start a cluster, use it, break it, measure it, take it down
-#   make test          the tests, about 20 minutes             make test-long   the same, longer, with sanitizers
+#   make test          the tests                               make test-long   the same, longer, with sanitizers
 #   make sim SEED=n RUNS=m   m simulated runs from seed n      make sim SEED=n TRACE=1   one, told step by step
 #   make bench         figures with their bounds, into build/bench.json; make bench-record writes them to docs/
 #   make deps          install what is missing from Debian     make format, make lint
