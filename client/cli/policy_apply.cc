@@ -2,9 +2,11 @@
 // their directory says now.
 #include <fmt/format.h>
 #include <algorithm>
+#include <filesystem>
 #include <nlohmann/json.hpp>
 #include <set>
 #include "client/cli/all.h"
+#include "client/cli/job.h"
 #include "client/cli/progress.h"
 #include "client/cli/walk.h"
 #include "core/data/geometry.h"
@@ -17,10 +19,12 @@ constexpr u64 kAtOnce = 2; // files at full speed; each has a few spans in memor
 constexpr int kTries = 3;  // for a file that somebody writes to
 
 constexpr u64 kWorkNs = 50 * kMillisecond, kLongestPauseNs = 3 * kSecond;
+constexpr u64 kProgressLineNs = 5 * kSecond;
 
 struct ApplyFlags {
     std::string path;
     bool dry = false, full_speed = false, purge = false, json = false;
+    bool background = false, status = false, stop = false, log_progress = false;
 };
 
 // Leaves the cluster to other clients for three quarters of the time. Only one task may use it at a time.
@@ -168,11 +172,28 @@ Task<Result<>> applyTo(Applying& all, Walked file, InodeId dir) {
 
 Task<Result<>> nothing() { co_return Ok{}; }
 
-Task<int> applyPolicy(Client& client, std::string path, ApplyFlags flags) {
+Task<> logProgress(Applying& all, Event& ended) {
+    while (!ended.isSet()) {
+        fmt::print(stderr, "after {:.0f} s: {} files checked, {} {} ({}), {} failed\n", all.progress.seconds(), all.files,
+                   all.changed, all.flags.dry ? "would be written anew" : "written anew", humanBytes(all.bytes), all.failed);
+        auto pause = ended.wait(all.fs.client().clock, kProgressLineNs);
+        (void)co_await pause;
+    }
+    co_return Ok{};
+}
+
+Task<int> checkDirectory(Client& client, std::string path) {
     FileSystem fs(client);
     const auto top = co_await fs.stat(path);
     if (!top) co_return fail(top.error());
     if (!top->inode.isDirectory()) co_return fail(path + " is not a directory; only directories have policies");
+    co_return kFine;
+}
+
+Task<int> applyPolicy(Client& client, std::string path, ApplyFlags flags) {
+    const int checked = co_await checkDirectory(client, path);
+    if (checked != kFine) co_return checked;
+    FileSystem fs(client);
     Progress progress(client.clock);
     Applying all{fs, progress, flags};
     Walk walk;
@@ -187,8 +208,13 @@ Task<int> applyPolicy(Client& client, std::string path, ApplyFlags flags) {
         if (!w.attributes.inode.isFile() || again) return nothing();
         return applyTo(all, w, all.dirs[w.depth - 1]);
     };
-    progress.start();
+    Event ended;
+    TaskGroup logging;
+    if (flags.log_progress) logging.spawn(logProgress(all, ended));
+    else progress.start();
     const auto done = co_await walkTree(fs, path, walk);
+    ended.set();
+    co_await logging.all();
     co_await progress.stop();
     if (flags.json)
         print(nlohmann::json{{"files", all.files},
@@ -201,9 +227,26 @@ Task<int> applyPolicy(Client& client, std::string path, ApplyFlags flags) {
                           flags.dry ? "would be written anew" : "written anew", humanBytes(all.bytes)));
     if (!flags.json && !flags.dry && all.changed > 0)
         print("next: `skua admin backup`, because earlier backups know only the old copies\n");
+    flushOutput();
     if (all.busy > 0) fail(fmt::format("{} files were being written to, and stay as they are; run the command again", all.busy));
     if (!done) co_return fail(done.error());
     co_return all.failed + all.busy > 0 || walk.failures ? kFailed : kFine;
+}
+
+int applyAsJob(const Settings& settings, const std::string& path, const ApplyFlags& flags) {
+    const auto config = Config::find(settings.config);
+    if (!config) return fail(config.error());
+    const std::string normal = std::filesystem::path(path + "/").lexically_normal().parent_path().string();
+    Job job(config->file(), fmt::format("policy apply {}", shellQuoted(normal)), flags.json);
+    if (flags.status) return job.show();
+    if (flags.stop) return job.stop();
+    const int checked = withClientCode(settings, [&](Client& client) { return checkDirectory(client, path); });
+    if (checked != kFine) return checked;
+    std::vector<std::string> arguments{"policy", "apply", path, "--log-progress"};
+    if (flags.dry) arguments.push_back("--dry-run");
+    if (flags.full_speed) arguments.push_back("--full-speed");
+    if (flags.purge) arguments.push_back("--purge");
+    return job.start(arguments);
 }
 
 } // namespace
@@ -214,12 +257,20 @@ void addPolicyApply(Commands& all) {
         all.add("policy apply", "Writes existing files anew as the policy says now", "skua policy apply /photos", [&all, o] {
             auto path = remotePath(o->path);
             if (!path) return usage(path.error().detail);
-            return withClientCode(all.settings, [&](Client& client) { return applyPolicy(client, *path, *o); });
+            if (o->background + o->status + o->stop > 1) return usage("use only one of --background, --status and --stop");
+            if (o->background || o->status || o->stop) return applyAsJob(all.settings, *path, *o);
+            const int code = withClientCode(all.settings, [&](Client& client) { return applyPolicy(client, *path, *o); });
+            if (o->log_progress) fmt::print(stderr, "{}\n", code == kFine ? kJobFinished : kJobFailed);
+            return code;
         });
     f.positional("DIR", o->path, "Directory in SkuaFS; everything below it is looked at");
     f.flag("-n,--dry-run", o->dry, "Only count the files");
     f.flag("--full-speed", o->full_speed, "Do not pause; by default the command works about a quarter of the time");
     f.flag("--purge", o->purge, "Do not keep the old copies as past versions; earlier backups then cannot restore these files");
+    f.flag("--background", o->background, "Return at once, and do the work in a background job on this machine");
+    f.flag("--status", o->status, "Show how far the background job for DIR is");
+    f.flag("--stop", o->stop, "Stop the background job for DIR");
+    f.flag("--log-progress", o->log_progress, "Print the progress to stderr every 5 seconds, for a log file");
     f.flag("--json", o->json, "Print JSON");
 }
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A disk that is much emptier than the others takes blocks of them, in the background; and files follow a new policy."""
-import json, os, sys
+import json, os, signal, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, main, promise, wait_for
@@ -66,6 +66,35 @@ def existing_files_follow_a_new_policy():
         after = json.loads(c.skua("stat", "--json", "/d/long").stdout)
         assert [e["mtime_ns"] for e in (mtime, after)] == [mtime["mtime_ns"]] * 2, (mtime, after)
         assert c.skua("admin", "fsck").returncode == 0
+
+
+@promise
+def a_policy_is_applied_in_the_background():
+    with Cluster(disks=6, shards=1, options=("--set", "capacity=1G")) as c:
+        apply = lambda *words: c.skua("policy", "apply", *words, check=False)
+        job = lambda verb: json.loads(apply("/d/", verb, "--json").stdout)
+        c.skua("mkdir", "/d")
+        c.skua("put", "/d/f", input=(data := os.urandom(3_000_000)))
+        c.skua("policy", "set", "/d", "scheme=1+2")
+        assert [apply("/missing", verb).returncode for verb in ("--background", "--status", "--stop")] == [1, 1, 1]
+        assert apply("/d", "--background", "--stop").returncode == 2
+        disks = [c.pid(f"blocks-{i}") for i in range(6)]
+        try:
+            for pid in disks:       # so that the job cannot finish
+                os.kill(pid, signal.SIGSTOP)
+            assert apply("/d", "--background").returncode == 0
+            assert b"already runs" in apply("/d", "--background").stderr
+            wait_for(lambda: "0 files checked" in job("--status")["progress"], 10, "a line of progress")
+            assert job("--status")["state"] == "running"
+        finally:
+            stopped = apply("/d", "--stop")
+            for pid in disks:
+                os.kill(pid, signal.SIGCONT)
+        assert stopped.returncode == 0 and job("--status")["state"] == "stopped" and apply("/d", "--status").returncode == 1
+        job("--background")
+        wait_for(lambda: job("--status")["state"] == "finished", 60, "the end of the job")
+        assert b"1 of 1 files written anew" in c.skua("policy", "apply", "/d", "--status").stdout
+        assert c.skua("cat", "/d/f").stdout == data
 
 
 main()
