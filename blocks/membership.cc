@@ -246,6 +246,10 @@ Task<> Membership::fetchMap() {
         log::error("map refused: it is of another cluster, or has other shards number={}", reply->map->version.number);
         co_return Ok{};
     }
+    const auto leaves = [](const registry::DiskRow& disk) {
+        return disk.state == registry::DiskState::kDead || disk.state == registry::DiskState::kDraining;
+    };
+    if (std::ranges::count_if(reply->map->disks, leaves) > std::ranges::count_if(map_.disks, leaves)) workIsLikely_.set();
     map_ = std::move(*reply->map);
     servers_.clear();
     for (const auto& row : map_.servers) servers_[row.id.value] = row.address;

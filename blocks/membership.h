@@ -48,7 +48,10 @@ public:
     Membership(Ring& ring, net::Transport& transport, Service& service, MembershipOptions options);
     void start();
     // Soon nothing new begins.
-    void stop() { stopping_.set(); }
+    void stop() {
+        stopping_.set();
+        workIsLikely_.set();
+    }
 
 private:
     std::vector<net::Address> membersOf(GroupId group) override;
@@ -134,6 +137,7 @@ private:
     std::vector<Repairing> repairing_; // by disk
     std::map<u16, Reserved> reserved_; // by shard
     Event repaired_;
+    Event workIsLikely_;               // a disk has died or is being drained: ends the pause of repair()
     std::vector<Balancing> balancing_; // by disk
     Monotonic fillsAt_;
     u64 idle_ = 0;                   // ns; grows while no block may move

@@ -23,6 +23,7 @@ constexpr u64 kReservationNs = 20 * kMinute;             // it ends an hour afte
 } // namespace
 
 Task<> Membership::repair() {
+    u64 eager = ~u64{0}; // the longest pause in ns; it doubles while there is nothing to do
     while (!stopping_.isSet()) {
         const u64 started = ring_.now().value;
         bool any = false;
@@ -31,11 +32,17 @@ Task<> Membership::repair() {
             const bool some = co_await repairsOf(id);
             any = any || some;
         }
+        if (any) eager = kAskGapNs;
         if (!any) any = co_await rebalance();
         if (any) continue;
-        const u64 round = std::max(map_.local ? kSecond : 3 * kSecond, map_.shards * kAskGapNs);
+        // After some work, more is likely: a shard offers only a part of its queue at a time, and its survey may still run.
+        const u64 round = std::min(eager, std::max(map_.local ? kSecond : 3 * kSecond, map_.shards * kAskGapNs));
+        eager = 2 * round;
         const u64 took = ring_.now().value - started, left = took < round ? round - took : kMillisecond;
-        co_await rest(left);
+        auto pause = workIsLikely_.wait(ring_, left);
+        const bool likely = co_await pause;
+        workIsLikely_.reset();
+        if (likely) eager = kAskGapNs;
     }
     co_return Ok{};
 }

@@ -12,7 +12,9 @@ namespace skua::shard {
 
 namespace {
 
-constexpr std::size_t kSpansPerLook = 512, kRowsPerLook = 512; // a few milliseconds: heartbeats wait for it
+constexpr std::size_t kLeastPerLook = 512, kMostPerLook = 3072; // spans, about 7 microseconds each; heartbeats wait for it
+constexpr std::size_t kMorePerLook = 128;
+constexpr u64 kOnTimeNs = 80 * kMillisecond; // between looks; the host calls every 50 ms if it has time
 constexpr u64 kLookGapNs = 40 * kMillisecond;
 constexpr u64 kRestNs = 2 * kSecond, kLongestRestNs = kMinute; // between surveys; ten times as long as one took
 constexpr std::size_t kFewQueued = 1'000;                      // then the next survey begins, if more is to be done
@@ -109,6 +111,9 @@ void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now
 
 void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
     if (disks.changes() == 0 || now.value < looked_.value + kLookGapNs) return;
+    // The first survey after a change speeds up while the process keeps up. Other shards share its thread.
+    const bool hurries = surveying_ && !complete_ && now.value <= looked_.value + kOnTimeNs;
+    step_ = std::clamp(hurries ? step_ + kMorePerLook : step_ / 2, kLeastPerLook, kMostPerLook);
     looked_ = now;
     // Another disk has died, perhaps: what has lost most comes first. Disks that come and go must not keep it from its end.
     const bool changed = changes_ != disks.changes();
@@ -119,13 +124,13 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
         beginSurvey(rows, disks, now);
     }
     std::size_t spans = 0;
-    const Candidates next = services_.empty() ? Candidates{} : contentsOn(rows, services_, content_, kRowsPerLook);
+    const Candidates next = services_.empty() ? Candidates{} : contentsOn(rows, services_, content_, step_);
     for (const ContentId content : next.contents) {
         bool whole = true;
         SpanRows::scan(
             rows, ContentPrefix{content},
             [&](const SpanKey& key, const SpanRecord& span) {
-                if (spans++ == kSpansPerLook) {
+                if (spans++ == step_) {
                     content_ = content;
                     offset_ = key.offset;
                     whole = false;

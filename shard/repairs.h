@@ -112,6 +112,7 @@ private:
     std::set<BlockServiceId> services_;
     ContentId content_;
     u64 offset_ = 0;
+    std::size_t step_ = 0; // spans in one look
     Age began_, ended_, next_, looked_;
     Rate spans_, bytes_;
     std::set<BlockServiceId> removed_; // that have garbage, when last looked at

@@ -88,7 +88,9 @@ Task<Buffer> make(net::Transport& transport, std::vector<Source>& sources, std::
         cells[s.from.index] = s.bytes.data();
         have |= 1ull << s.from.index;
     }
-    Buffer made = Buffer::allocate(length);
+    static BufferPool pieces(kMaxPiece, 4 * kMaxRebuilds); // fresh memory costs more than the decoding
+    Buffer made = length <= kMaxPiece / 2 ? Buffer::allocate(length) : pieces.take();
+    made.shrink(length);
     cells[r.index] = made.data();
     CHECK(Erasure::of(r.data, r.parity).decode(have, 1ull << r.index, cells.data(), length));
     co_return made;
