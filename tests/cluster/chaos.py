@@ -15,6 +15,7 @@ CELL = 256 << 10
 
 class Chaos:
     KINDS = ("corrupt",)
+    NO_REPAIR = ()      # kinds after which no failure domain is left to take the blocks
 
     def __init__(self, cluster, rng):
         self.c, self.rng = cluster, rng
@@ -99,8 +100,9 @@ class Chaos:
                 with paused(workers):
                     self.until_whole()
                     before = self.repairs()
-                    self.strike(kinds.pop(), names[0])
-                    if self.rng.random() < 0.5:
+                    first = kinds.pop()
+                    self.strike(first, names[0])
+                    if self.rng.random() < 0.5 and first not in self.NO_REPAIR:
                         wait_for(lambda: self.repairs() > before or self.whole(), LIMIT, "a repair")
                     self.strike(kinds.pop(), names[1])
             else:

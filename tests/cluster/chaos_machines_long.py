@@ -23,6 +23,7 @@ DISKS = ("disk0", "disk1")
 class MachineChaos(Chaos):
     """A disk's name is MACHINE/FOLDER, and each machine is a failure domain."""
     KINDS = ("wipe", "fill", "corrupt", "power")
+    NO_REPAIR = ("power",)
 
     def __init__(self, cluster, rng, machines):
         super().__init__(cluster, rng)
@@ -62,7 +63,7 @@ class MachineChaos(Chaos):
         """The network is silent at once, as the machine is."""
         machine, _ = self.at(name)
         run("ip", "link", "set", port_of(machine), "down")
-        machine.sh("kill -9 -1", check=False)       # every process but this one
+        machine.sh("sudo systemctl kill --signal=KILL skua.target")
         self.without_power.append(machine)
 
     def heal(self):

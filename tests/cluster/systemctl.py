@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""A systemctl for machines of tests without systemd: enable, start, stop and restart of the units of tools/package, by the command
+"""A systemctl for machines of tests without systemd: enable, start, stop, kill and restart of the units of tools/package, by the command
 lines, users and options that stand there. UNITS is their folder."""
 import glob, os, pwd, signal, subprocess, sys, time
 
@@ -42,11 +42,11 @@ def start(unit):
         f.write(str(process.pid))
 
 
-def stop(unit):
+def stop(unit, number=signal.SIGTERM):
     pid = pid_of(unit)
     if not pid:
         return
-    os.kill(pid, signal.SIGTERM)
+    os.kill(pid, number)
     while pid_of(unit):
         time.sleep(0.01)
 
@@ -65,6 +65,8 @@ def main():
         section(unit)
         if verb == "enable":
             open(f"{RUN}/{unit}.enabled", "w").close()
+        if verb == "kill":      # always as with --signal=KILL
+            stop(unit, signal.SIGKILL)
         if verb in ("stop", "restart"):
             stop(unit)
         if verb in ("start", "restart"):
