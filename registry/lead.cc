@@ -54,9 +54,10 @@ void Registry::lead(const store::Reader& r, raft::Time now, raft::Leader& leader
         }
     }
     leader.trouble("lost", unknownGroups_ || unknownDisk_ > meta.last_disk ? kLost : "");
+    judgeDisks(r, meta, now, leader); // comes first, because it notices that this machine has slept
+    planMoves(r, now, leader);
     mendGroups(r, now, leader);
     spreadLeaders(r, now, leader);
-    judgeDisks(r, meta, now, leader);
     nameClocks(r, now, leader);
     raiseLevel(r, now, leader);
 }

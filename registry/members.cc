@@ -1,10 +1,11 @@
 // What members the groups shall have, and who leads: the registry's leader tells a group's leader, one step at a time. The
 // group's own log decides; what it says comes back with heartbeats, and the rows follow.
 //
-//   a server came back empty (another store), or a human replaced it:
+//   a server came back empty (another store), a human replaced it, or its copy moves (moves.h):
 //   voters a b c ──► learner c' ──► c' has caught up: voters a b c c' ──► voters a b c'
 #include <algorithm>
 #include <set>
+#include "core/base/log.h"
 #include "raft/messages.h"
 #include "registry/ops/apply.h"
 #include "registry/state.h"
@@ -13,10 +14,11 @@ namespace skua::registry {
 
 namespace {
 
-constexpr u64 kGoneNs = 30 * kSecond; // a learner was not heard for so long
+constexpr u64 kLongestMoveNs = 6 * kHour; // then the registry chooses again
 
 // Who shall be a voter in this one's place; itself if nothing has changed.
-raft::Member wantedFor(const store::Reader& r, const raft::Member& voter) {
+raft::Member wantedFor(const store::Reader& r, const raft::Member& voter, const Move* move) {
+    if (move) return voter == move->from ? move->to : voter;
     auto server = Servers::get(r, {voter.server});
     if (server && server->replaced_by.value != 0) {
         auto other = Servers::get(r, {server->replaced_by});
@@ -25,11 +27,6 @@ raft::Member wantedFor(const store::Reader& r, const raft::Member& voter) {
     // Store 0: of a member that was made before it told its store.
     if (!server || server->store == 0 || voter.store == 0 || Barred::has(r, {server->store})) return voter;
     return {voter.server, server->store};
-}
-
-ServerRole roleOf(GroupId group) {
-    if (group == kRegistryGroup) return ServerRole::kRegistry;
-    return group == kCoordinatorGroup ? ServerRole::kCoordinator : ServerRole::kShard;
 }
 
 // Who may join a group that has too few members: of its role, not in it with any store, and not with a copy of another past.
@@ -42,12 +39,12 @@ bool mayJoin(const store::Reader& r, const GroupRow& group, const ServerRow& s) 
 // `up` servers may be taken into a group that has fewer than `replicas`: one that was recovered, from one copy. A learner that is
 // `gone` again leaves its place to one of them.
 std::optional<raft::Members> nextStep(const store::Reader& r, const GroupRow& row, u32 replicas, const std::set<ServerId>& up,
-                                      const std::set<ServerId>& gone) {
+                                      const std::set<ServerId>& gone, const Move* move) {
     const raft::Members now{row.members, row.learners};
     raft::Members next = now;
     std::vector<raft::Member> wanted;
     for (const raft::Member& voter : now.voters) {
-        const raft::Member w = wantedFor(r, voter);
+        const raft::Member w = wantedFor(r, voter, move);
         if (w != voter) wanted.push_back(w);
     }
     if (now.voters.size() < replicas && wanted.empty()) {
@@ -69,13 +66,13 @@ std::optional<raft::Members> nextStep(const store::Reader& r, const GroupRow& ro
             return next;
         }
     }
-    for (const raft::Member& learner : now.learners) { // of a server that came back empty once more
+    for (const raft::Member& learner : now.learners) { // its server came back empty once more, or its move was given up
         if (std::find(wanted.begin(), wanted.end(), learner) != wanted.end()) continue;
         std::erase(next.learners, learner);
         return next;
     }
     for (const raft::Member& voter : now.voters) {
-        const raft::Member w = wantedFor(r, voter);
+        const raft::Member w = wantedFor(r, voter, move);
         if (w == voter) continue;
         if (now.votes(w)) std::erase(next.voters, voter);
         else if (now.learns(w)) {
@@ -105,6 +102,96 @@ void Registry::noteMembers(const store::Reader& r, const GroupRow& told, raft::L
     leader.propose(wire::encode(Request{set}));
 }
 
+bool Registry::mayHave(const store::Reader& r, ServerId server, ServerRole role) const {
+    // An earlier release cannot read how a rebuilt registry begins.
+    const bool rebuilt = role == ServerRole::kRegistry && metaOf(r).version.epoch >= kRebuiltEpoch;
+    return levels_.mayHaveGroups(r, server) && (!rebuilt || levels_.knows(server, kRebuildLevel));
+}
+
+Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {
+    const Meta meta = metaOf(r);
+    Moves all;
+    all.replicas = std::max<u32>(1, meta.config.replicas);
+    all.dead_after_ns = dead_.after_ns ? dead_.after_ns : deadAfter(meta.config.local);
+    Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow& row) {
+        if (row.role == ServerRole::kBlocks || row.role == ServerRole::kMount) return true;
+        Host& host = all.hosts[key.id] = {row, now.value - startedAt_.value};
+        host.leaving = leaving_.contains(key.id);
+        const auto at = heard_.find(key.id);
+        if (const auto came = registered_.find(row.name); came != registered_.end())
+            host.silent_ns = std::min(host.silent_ns, now.value - came->second.value);
+        if (at == heard_.end() || at->second.at < startedAt_) return true;
+        const Heard& heard = at->second;
+        host.silent_ns = std::min(host.silent_ns, now.value - heard.at.value);
+        host.takes = row.store != 0 && row.replaced_by.value == 0 && !host.leaving && !heard.low &&
+                     !Barred::has(r, {row.store}) && mayHave(r, key.id, row.role);
+        if (now.value > heard.at.value + kUpWithin) return true;
+        host.steady_ns = 1 + heard.at.value - heard.since.value;
+        for (const GroupId group : heard.leads) all.leaders[group] = key.id;
+        return true;
+    });
+    Groups::scan(r, Groups::All{}, [&](const GroupKey& key, const GroupRow& row) {
+        all.groups[key.id] = row;
+        for (const raft::Member& m : row.members) all.copies[m.server]++;
+        return true;
+    });
+    return all;
+}
+
+void Registry::planMoves(const store::Reader& r, raft::Time now, raft::Leader& leader) {
+    if (now.age.value <= startedAt_.value + kUpWithin) return; // a new leader listens first
+    // A move is checked before each of its steps.
+    if (move_ ? now.age.value < mendedAt_.value + kRetryMendNs : now.age.value < plannedAt_.value + kSecond) return;
+    plannedAt_ = now.age;
+    const auto old = [&](const auto& one) { return now.age.value > one.second.value + kGoneNs; };
+    std::erase_if(leaving_, old);
+    std::erase_if(registered_, old);
+    const Moves all = lookAtMoves(r, now.age);
+    if (move_) return watchMove(all, now.age);
+    if (const auto forget = all.toForget()) {
+        log::info("metadata server is removed from the map server={} why=\"it is silent and has no groups\"",
+                  all.host(forget->id).row.name);
+        leader.propose(wire::encode(Request{*forget}));
+        return;
+    }
+    const auto move = all.next();
+    if (!move || (move->why == Move::Why::kSpread && now.age.value < movedAt_.value + all.dead_after_ns / 10)) return;
+    log::info("member moves group={} from={} to={} why=\"{}\"", numberOf(move->group), all.host(move->from.server).row.name,
+              move->why == Move::Why::kSurplus ? "none" : all.host(move->to.server).row.name, all.reason(*move));
+    move_ = move;
+    movedAt_ = now.age;
+    watchMove(all, now.age);
+}
+
+void Registry::watchMove(const Moves& all, Age now) {
+    mendedFor_ = {};
+    moveIsSafe_ = all.safe(*move_, kJustHeardNs);
+    const std::string& from = all.host(move_->from.server).row.name;
+    if (std::ranges::count(all.groups.at(move_->group).members, move_->from) == 0) {
+        log::info("member has moved group={} from={}", numberOf(move_->group), from);
+    } else {
+        const char* why = now.value > movedAt_.value + kLongestMoveNs ? "the move takes too long" : all.obstacle(*move_);
+        if (!why) return;
+        log::warn("member stays group={} server={} why=\"{}\"", numberOf(move_->group), from, why);
+    }
+    move_.reset();
+    movedAt_ = now;
+}
+
+// ReplaceServer refuses servers that share a group, as most do once groups have spread. The leader first moves the old server's
+// copies elsewhere, for as long as the caller repeats the request.
+Result<> Registry::admitReplacement(const store::Reader& r, Age now, const ReplaceServer& op) {
+    const Moves all = lookAtMoves(r, now);
+    const bool listens = now.value <= startedAt_.value + kUpWithin;
+    if (!all.canSeparate(op.id, op.with, listens)) {
+        leaving_.erase(op.id);
+        return Ok{};
+    }
+    leaving_[op.id] = now;
+    return Error(Code::Busy, fmt::format("the groups of {} are still moving to other servers; run the command again to continue",
+                                         all.host(op.id).row.name));
+}
+
 void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& leader) {
     if (mendedAt_.value != 0 && now.age.value < mendedAt_.value + kRetryMendNs) return;
     mendedAt_ = now.age;
@@ -114,7 +201,7 @@ void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& 
     const u32 replicas = std::max<u32>(1, metaOf(r).config.replicas);
     std::set<ServerId> needed, up, gone;
     for (const auto& [id, heard] : heard_)
-        if (now.age.value - heard.at.value <= 2 * kSecond) up.insert(id);
+        if (now.age.value - heard.at.value <= kJustHeardNs) up.insert(id);
     Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow&) {
         const auto heard = heard_.find(key.id);
         const Age last = heard == heard_.end() ? startedAt_ : heard->second.at;
@@ -126,15 +213,13 @@ void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& 
             for (const raft::Member& m : *list) needed.insert(m.server);
         due = due || !row.formatted;
         if (!row.formatted) return true;
-        auto next = nextStep(r, row, replicas, up, gone);
+        const Move* move = move_ && move_->group == key.id ? &*move_ : nullptr;
+        if (move && !moveIsSafe_) return true;
+        auto next = nextStep(r, row, replicas, up, gone, move);
         due = due || row.members.size() < replicas; // until somebody comes
         if (!next) return true;
         due = true;
-        // An earlier release cannot read how a rebuilt registry begins.
-        const u32 known = key.id == kRegistryGroup && version.epoch >= kRebuiltEpoch ? kRebuildLevel : kOldestLevel;
-        const auto may = [&](const raft::Member& m) {
-            return levels_.mayHaveGroups(r, m.server) && (known == kOldestLevel || levels_.knows(m.server, known));
-        };
+        const auto may = [&](const raft::Member& m) { return mayHave(r, m.server, roleOf(key.id)); };
         if (!std::ranges::all_of(next->learners, may)) return true; // its folder gets the cluster's level first
         Telling& t = mending_[key.id];
         if (t.token != 0 || now.age < t.not_before) return true;

@@ -44,14 +44,26 @@ std::string hostOf(const net::Address& address) { return address.text.substr(0, 
 // Names may have any bytes; JSON has only UTF-8.
 std::string written(const Json& json) { return json.dump(-1, ' ', false, Json::error_handler_t::replace); }
 
+// Dead and draining disks that no file needs.
+std::set<BlockServiceId> emptied(const Seen& seen) {
+    const std::vector<BlockServiceId> asked = disksToEmpty(seen.map);
+    std::set<BlockServiceId> empty;
+    for (std::size_t i = 0; i < asked.size() && i < seen.repair.referred.size(); i++)
+        if (seen.repair.known && !seen.repair.referred[i]) empty.insert(asked[i]);
+    return empty;
+}
+
 class Judge {
 public:
     explicit Judge(const Seen& seen) : seen_(seen), map_(seen.map) {
         for (const ServerHint& hint : seen.servers) hints_[hint.id.value] = &hint;
         for (const DiskHint& hint : seen.disks) diskHints_[hint.id.value] = &hint;
-        const std::vector<BlockServiceId> dead = deadDisks(map_);
-        for (std::size_t i = 0; i < dead.size() && i < seen.repair.referred.size(); i++)
-            if (seen.repair.known && !seen.repair.referred[i] && !diskUp(dead[i])) gone_.insert(dead[i].value);
+        const std::set<BlockServiceId> empty = emptied(seen);
+        for (const DiskRow& disk : map_.disks) {
+            if (!empty.contains(disk.id)) continue;
+            if (disk.state == DiskState::kDraining) drained_.insert(disk.id.value);
+            else if (!diskUp(disk.id)) gone_.insert(disk.id.value);
+        }
     }
 
     std::string json() {
@@ -137,6 +149,8 @@ private:
             if (!up) {
                 if (serverUp(disk.server))
                     troubles_.push_back(fmt::format("Disk {} of {} does not answer.", disk.id.value, nameOf(disk.server)));
+            } else if (drained_.contains(disk.id.value)) {
+                one["drained"] = true;
             } else if (disk.state != DiskState::kUp) {
                 troubles_.push_back(
                     fmt::format("Disk {} of {} is {}.", disk.id.value, nameOf(disk.server), nameOfState(disk.state)));
@@ -188,7 +202,7 @@ private:
     const ClusterMap& map_;
     std::map<u32, const ServerHint*> hints_;
     std::map<u32, const DiskHint*> diskHints_;
-    std::set<u32> gone_;           // disks that nobody misses
+    std::set<u32> gone_, drained_; // disks that nobody misses
     std::set<std::string> silent_; // failure domains
     std::vector<std::string> troubles_;
     u64 capacity_ = 0, used_ = 0, free_ = 0;
@@ -197,11 +211,12 @@ private:
 
 } // namespace
 
-std::vector<BlockServiceId> deadDisks(const ClusterMap& map) {
-    std::vector<BlockServiceId> dead;
+std::vector<BlockServiceId> disksToEmpty(const ClusterMap& map) {
+    std::vector<BlockServiceId> disks;
     for (const DiskRow& disk : map.disks)
-        if (disk.state == DiskState::kDead && dead.size() < 4'096) dead.push_back(disk.id);
-    return dead;
+        if ((disk.state == DiskState::kDead || disk.state == DiskState::kDraining) && disks.size() < 4'096)
+            disks.push_back(disk.id);
+    return disks;
 }
 
 std::string overview(const Seen& seen) { return Judge(seen).json(); }
@@ -237,8 +252,10 @@ std::string clusterMetrics(const Seen* seen) {
     add("skua_cluster_blocked_spans", "Spans whose repair waits for a disk in another failure domain", r.blocked);
     add("skua_cluster_unreadable_spans", "Spans that have lost more blocks than parity can replace", r.unreadable);
     add("skua_cluster_repair_bytes_per_second", "How fast repair has written blocks recently", r.bytes_per_s);
+    const std::set<BlockServiceId> empty = emptied(*seen);
+    const auto needed = [&](const DiskRow& disk) { return disk.state == DiskState::kDead && !empty.contains(disk.id); };
     add("skua_cluster_dead_disks", "Dead disks on which files still have blocks",
-        r.known ? static_cast<u64>(std::ranges::count(r.referred, 1)) : r.referred.size());
+        static_cast<u64>(std::ranges::count_if(seen->map.disks, needed)));
     return net::promText(samples);
 }
 

@@ -17,7 +17,7 @@ struct RepairWork { // the sums of shard::GetRepairs
     u64 spans = 0, blocked = 0, unreadable = 0, spans_per_hour = 0, bytes_per_s = 0;
     bool known = true;        // all shards have answered
     bool complete = true;     // and have looked at everything
-    std::vector<u8> referred; // of deadDisks(): a span has a block there
+    std::vector<u8> referred; // of disksToEmpty(): a span has a block there
 };
 
 struct Seen {
@@ -31,8 +31,8 @@ struct Seen {
     RepairWork repair;
 };
 
-// Disks that are dead. If no span refers to one, nobody misses it.
-std::vector<BlockServiceId> deadDisks(const ClusterMap& map);
+// Disks that are dead or draining. If no span refers to one, nobody misses it.
+std::vector<BlockServiceId> disksToEmpty(const ClusterMap& map);
 
 // JSON: health, troubles[], machines[].servers[], disks[], groups[], space, repair. Counters grow since the server started.
 std::string overview(const Seen& seen);

@@ -27,9 +27,12 @@ ul { margin: .5rem 0 0; padding-left: 1.2rem; }
 #health { border-left: .4rem solid var(--dim); }
 #health.good { border-left-color: var(--good); } #health.warn { border-left-color: var(--warn); }
 #health.bad { border-left-color: var(--bad); }
-#troubles, #seen { color: var(--text); }
+#troubles { color: var(--text); }
+#seen { color: var(--dim); margin-top: .5rem; }
 .cards { display: grid; gap: .6rem; grid-template-columns: repeat(auto-fill, minmax(8.5rem, 1fr)); }
-#summary { margin-top: .6rem; }
+.cards .card { display: flex; flex-direction: column; }
+#summary { margin-top: .6rem; grid-template-columns: repeat(2, 1fr); }
+@media (min-width: 48rem) { #summary { grid-template-columns: repeat(4, 1fr); } }
 .wide { grid-template-columns: repeat(auto-fill, minmax(17rem, 1fr)); }
 .figure { font-size: 1.25rem; font-weight: 600; font-variant-numeric: tabular-nums; }
 .small { font-size: .85rem; font-variant-numeric: tabular-nums; }
@@ -37,7 +40,7 @@ ul { margin: .5rem 0 0; padding-left: 1.2rem; }
 .bar { height: .45rem; margin: .35rem 0; border-radius: .25rem; background: var(--line); overflow: hidden; }
 .bar div { height: 100%; background: var(--read); }
 .bar .full { background: var(--bad); }
-svg { display: block; width: 100%; height: 2.2rem; margin-top: .3rem; border-bottom: 1px solid var(--line); }
+svg { display: block; width: 100%; height: 2.2rem; margin-top: auto; padding-top: .3rem; border-bottom: 1px solid var(--line); }
 polyline { fill: none; stroke-width: 1.5; vector-effect: non-scaling-stroke; }
 .read { stroke: var(--read); } .write { stroke: var(--write); }
 .old { opacity: .5; }
@@ -196,11 +199,11 @@ function show(now) {
                sum && text("small", flow(sum)), sum && chart("Throughput", ["read of " + m.name, "read"], ["write of " + m.name, "write"]));
   });
   fill("disks", now.disks, d => !d.up || d.state !== "up", d => {
-    const state = d.up ? d.state : d.state === "up" ? "does not answer" : d.state + ", does not answer";
-    return box("card", row(`${d.id}: ${d.server}`, state, d.up && d.state === "up" ? "good" : "bad"),
+    const state = d.drained ? "drained" : d.up ? d.state : d.state === "up" ? "does not answer" : d.state + ", does not answer";
+    return box("card", row(`${d.server}, disk ${d.id}`, state, !d.up || d.state === "dead" ? "bad" : d.state === "up" ? "good" : "warn"),
                text("small dim", d.folder || ""), d.used !== undefined && bar(d.used / Math.max(1, d.capacity)),
                text("small dim", `${bytes(d.used || 0)} of ${bytes(d.capacity)}${d.errors ? `, ${d.errors} errors` : ""}`),
-               text("small", flow(d)), chart("Throughput", ["read " + d.id, "read"], ["write " + d.id, "write"]));
+               d.up && text("small", flow(d)), chart("Throughput", ["read " + d.id, "read"], ["write " + d.id, "write"]));
   });
   fill("groups", now.groups, g => !g.leader || g.there < g.wanted, g =>
     box("card", row(g.name, `${g.there} of ${g.wanted}`, g.leader && g.there >= g.wanted ? "good" : "bad"),

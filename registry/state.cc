@@ -82,11 +82,13 @@ raft::StateMachine::Class Registry::classify(std::string_view body) const {
 // A mount neither registers nor has heartbeats.
 bool Registry::clientsMayAsk(std::string_view body) const { return net::isOneOf<GetMap, Check, GetLevels>(body); }
 
-Result<> Registry::admit(const store::Reader&, raft::Time, const raft::Command& c) {
+Result<> Registry::admit(const store::Reader& r, raft::Time now, const raft::Command& c) {
     Request request;
     if (!wire::decode(c.body, request)) return Error(Code::Invalid, "the request does not decode");
     if (leadersOwn(request) && !c.own) return Error(Code::NotPermitted, "only a registry's leader decides");
     if (!c.server && !clientsMayAsk(c.body)) return net::needsClusterKey();
+    if (const auto* server = std::get_if<Register>(&request)) registered_[server->name] = now.age;
+    if (const auto* replace = std::get_if<ReplaceServer>(&request)) return admitReplacement(r, now.age, *replace);
     return Ok{};
 }
 
@@ -161,6 +163,7 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
         return {Error(Code::TooLarge, "a heartbeat is too large"), {}};
     levels_.beat(beat.server, now.age);
     Heard& heard = heard_[beat.server];
+    if (heard.incarnation != beat.incarnation || now.age.value > heard.at.value + kUpWithin) heard.since = now.age;
     heard.at = now.age;
     heard.incarnation = beat.incarnation;
     heard.leads = beat.leads;
@@ -232,7 +235,10 @@ void Registry::stopped() {
     telling_.clear();
     assigned_.clear();
     mending_.clear();
-    leadsAt_ = mendedAt_ = {};
+    move_.reset();
+    leaving_.clear();
+    registered_.clear();
+    leadsAt_ = mendedAt_ = plannedAt_ = movedAt_ = {};
     mendedFor_ = {};
     decidedAt_ = {};
     waiting_.clear();

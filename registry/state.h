@@ -11,6 +11,7 @@
 #include <set>
 #include "raft/state_machine.h"
 #include "registry/levels.h"
+#include "registry/moves.h"
 #include "registry/schema.h"
 
 namespace skua::registry {
@@ -53,8 +54,8 @@ private:
         DiskHint told;
         Age up_at; // when it was last said to be up; 0: never
     };
-    struct Heard { // of one server, by its heartbeats
-        Age at;
+    struct Heard {     // of one server, by its heartbeats
+        Age at, since; // the latest heartbeat, and the first one after a break
         Incarnation incarnation;
         std::map<BlockServiceId, Beat> disks; // its own, as the map has it
         std::vector<GroupId> leads;
@@ -73,6 +74,11 @@ private:
     // members.cc
     void noteMembers(const store::Reader& r, const GroupRow& told, raft::Leader& leader);
     void mendGroups(const store::Reader& r, raft::Time now, raft::Leader& leader);
+    bool mayHave(const store::Reader& r, ServerId server, ServerRole role) const;
+    Moves lookAtMoves(const store::Reader& r, Age now) const;
+    void planMoves(const store::Reader& r, raft::Time now, raft::Leader& leader);
+    void watchMove(const Moves& all, Age now);
+    Result<> admitReplacement(const store::Reader& r, Age now, const ReplaceServer& op);
     void spreadLeaders(const store::Reader& r, raft::Time now, raft::Leader& leader);
     raft::Answer heartbeat(const store::Reader& r, raft::Time now, const Heartbeat& beat, raft::Leader& leader);
     std::optional<ServerRow> leaderOf(const store::Reader& r, GroupId group, Age now) const;
@@ -87,6 +93,11 @@ private:
     std::map<std::pair<GroupId, ServerId>, Telling> telling_;
     std::map<GroupId, MapVersion> assigned_; // proposed at this version, not applied yet
     std::map<GroupId, Telling> mending_;     // the leader of a group was told to change its members, or to hand over
+    std::optional<Move> move_;
+    bool moveIsSafe_ = false;
+    Age plannedAt_, movedAt_;               // movedAt_: when the latest move began or ended
+    std::map<ServerId, Age> leaving_;       // when an administrator last asked to replace it
+    std::map<std::string, Age> registered_; // lately, by name: these servers may not have sent a heartbeat yet
     Age decidedAt_, leadsAt_, mendedAt_;
     MapVersion mendedFor_; // every group of this version has the members that it shall have
     Age startedAt_, clocksAt_, levelsAt_;

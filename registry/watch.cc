@@ -59,7 +59,7 @@ Task<> askHost(Asked& all, ServerRow server) {
 
 Task<> askShard(Asked& all, ShardId shard) {
     shard::GetRepairs request;
-    request.disks = deadDisks(all.seen.map);
+    request.disks = disksToEmpty(all.seen.map);
     const auto reply = co_await all.caller.query(groupOf(shard), std::move(request));
     RepairWork& sum = all.seen.repair;
     if (!reply || reply->referred.size() != sum.referred.size()) {
@@ -84,7 +84,7 @@ Task<Result<>> askAll(Asked& all, raft::Directory& directory) {
     all.seen.map = std::move(*reply.map);
     all.seen.disks = std::move(reply.disks);
     all.seen.servers = std::move(reply.servers);
-    all.seen.repair.referred.resize(deadDisks(all.seen.map).size());
+    all.seen.repair.referred.resize(disksToEmpty(all.seen.map).size());
     net::CallerLimits limits = all.caller.limits();
     limits.total_ns = kServerLimit;
     all.caller.setLimits(limits);

@@ -15,10 +15,10 @@ namespace skua::cli {
 
 namespace {
 
-Task<Result<>> servers(Client& client, net::Transport& transport, bool as_json) {
-    CO_TRY_OK(co_await client.cluster.refresh());
-    DiskInfos infos;
-    co_await askDiskInfos(transport, client.cluster, infos);
+int servers(client::Process& process, bool as_json) {
+    Client& client = process.client();
+    if (const auto fresh = process.run(client.cluster.refresh()); !fresh) return fail(fresh.error());
+    const std::map<u32, std::string> known = diskFolders(process);
     const auto& hints = client.cluster.serverHints();
     nlohmann::json json = nlohmann::json::array();
     for (const auto& s : client.cluster.map().servers) {
@@ -30,11 +30,12 @@ Task<Result<>> servers(Client& client, net::Transport& transport, bool as_json) 
             if (d.server == s.id) {
                 disks += (disks.empty() ? "  disks " : ", ") + std::to_string(d.id.value);
                 ids.push_back(d.id.value);
-                const auto info = infos.find(d.id.value);
-                if (info == infos.end()) continue;
-                disks += fmt::format(" ({})", shownName(info->second.path));
-                folders[std::to_string(d.id.value)] = info->second.path;
+                const auto folder = known.find(d.id.value);
+                if (folder == known.end()) continue;
+                disks += fmt::format(" ({})", shownName(folder->second));
+                folders[std::to_string(d.id.value)] = folder->second;
             }
+        if (s.role == registry::ServerRole::kBlocks && !up && ids.empty()) continue; // it is retired
         if (as_json)
             json.push_back({{"id", s.id.value},
                             {"name", s.name},
@@ -48,18 +49,25 @@ Task<Result<>> servers(Client& client, net::Transport& transport, bool as_json) 
                   (s.domain.empty() ? "" : "  domain " + s.domain) + disks + (up ? "" : "  AWAY") + "\n");
     }
     if (as_json) print(json);
-    co_return Ok{};
+    return kFine;
 }
 
 // --- metadata servers and who leads ---------------------------------------------------------------------------
 
 bool inAGroup(const registry::ClusterMap& map, ServerId id, u64 store) {
     for (const auto& g : map.groups) {
-        if (!g.learners.empty()) return true;
+        if (std::ranges::count(g.learners, id, &raft::Member::server) > 0) return true;
         for (const raft::Member& m : g.members)
             if (m.server == id && (store == 0 || m.store == store)) return true;
     }
     return false;
+}
+
+bool shareAGroup(const registry::ClusterMap& map, ServerId one, ServerId other) {
+    return std::ranges::any_of(map.groups, [&](const registry::GroupRow& g) {
+        return std::ranges::count(g.members, one, &raft::Member::server) > 0 &&
+               std::ranges::count(g.members, other, &raft::Member::server) > 0;
+    });
 }
 
 constexpr u64 kHeardMs = 1500; // a server says once a second that it is there
@@ -74,12 +82,14 @@ Task<Result<>> replaceServer(Client& client, Replace o) {
     CO_TRY(const registry::ServerRow row, serverNamed(client.cluster.map(), o.name));
     const ServerId id = row.id;
     CO_TRY(const registry::ServerRow other, serverNamed(client.cluster.map(), o.with));
+    const bool shared = shareAGroup(client.cluster.map(), id, other.id);
     registry::ReplaceServer replace{id, other.id};
     CO_TRY_OK(co_await client.metadata.caller().mutate(kRegistryGroup, replace));
     for (u64 i = 0; i < o.patience_s * 5; i++) {
         CO_TRY_OK(co_await client.cluster.refresh());
         if (!inAGroup(client.cluster.map(), id, 0)) {
-            print(fmt::format("{} has taken over the groups of {}\n", other.name, row.name));
+            if (shared) print(fmt::format("{} and other servers have taken over the groups of {}\n", other.name, row.name));
+            else print(fmt::format("{} has taken over the groups of {}\n", other.name, row.name));
             co_return Ok{};
         }
         Sleep nap(client.clock, 200 * kMillisecond);
@@ -202,19 +212,19 @@ int replaceHere(client::Process& process, Replace o) {
     return kFine;
 }
 
-// A running server of the same kind that shares no group with `leaving`, so that each group keeps its number of copies.
+// A running server of the same kind that shares no group with `leaving`. If enough servers stay, any of them will do,
+// because the registry moves the shared groups to the others.
 Result<std::string> successorOf(client::Cluster& cluster, const registry::ServerRow& leaving) {
     if (leaving.replaced_by.value != 0) return std::to_string(leaving.replaced_by.value); // the command was interrupted
+    std::vector<std::string> staying;
     for (const registry::ServerRow& other : cluster.map().servers) {
         if (other.id == leaving.id || other.role != leaving.role || other.replaced_by.value != 0) continue;
         const auto hint = cluster.serverHints().find(other.id.value);
         if (hint == cluster.serverHints().end() || !hint->second.up) continue;
-        const auto shared = [&](const registry::GroupRow& g) {
-            return std::ranges::count(g.members, leaving.id, &raft::Member::server) > 0 &&
-                   std::ranges::count(g.members, other.id, &raft::Member::server) > 0;
-        };
-        if (std::ranges::none_of(cluster.map().groups, shared)) return other.name;
+        if (!shareAGroup(cluster.map(), leaving.id, other.id)) return other.name;
+        staying.push_back(other.name);
     }
+    if (staying.size() >= std::max<std::size_t>(1, cluster.map().replicas)) return staying.front();
     return Error(
         Code::NotPermitted,
         fmt::format("no server can take over all groups of {}; start a new server of the same kind first", leaving.name));
@@ -235,7 +245,8 @@ int removeServer(client::Process& process, const std::string& text) {
         code = removeDisks(process, row->name);
     }
     if (code == kFine)
-        print(fmt::format("the cluster no longer needs {}; if it still runs, stop it and disable its service\n", row->name));
+        print(fmt::format("the cluster no longer needs {}; if it still runs, stop it and disable its service{}\n", row->name,
+                          row->role == registry::ServerRole::kBlocks ? "" : " now, or it may get groups again"));
     return code;
 }
 
@@ -285,10 +296,7 @@ void addAdmin(Commands& all) {
     });
     auto json = std::make_shared<bool>(false);
     Flags& list = all.add("admin servers", "Lists the servers and their disks", "skua admin servers", [&all, json] {
-        return withProcess(all.settings, [&](client::Process& process) -> int {
-            const auto done = process.run(servers(process.client(), process.pool(), *json));
-            return done ? kFine : fail(done.error());
-        });
+        return withProcess(all.settings, [&](client::Process& process) { return servers(process, *json); });
     });
     list.flag("--json", *json, "Print JSON");
     addAdminBackup(all);

@@ -1,5 +1,10 @@
 #include "client/cli/disk_infos.h"
 
+#include <filesystem>
+#include <iterator>
+#include <sstream>
+#include "client/cli/local_cluster.h"
+
 namespace skua::cli {
 
 namespace {
@@ -15,7 +20,41 @@ Task<> askBlockServer(net::Transport& transport, net::Address server, DiskInfos&
     co_return Ok{};
 }
 
+// The folders of this machine's servers, from the options that `skua setup` or a local cluster has stored.
+std::vector<std::string> serverFolders(const std::string& config) {
+    if (config.empty()) return {};
+    const LocalCluster here(std::filesystem::absolute(config).parent_path().string());
+    std::string env = readWhole(here.path("server.env"));
+    std::ranges::replace(env, '=', ' ');
+    std::istringstream in(env);
+    std::vector<std::string> words{std::istream_iterator<std::string>(in), {}};
+    for (const std::string& name : here.names())
+        if (const auto command = here.commandOf(name)) words.insert(words.end(), command->begin(), command->end());
+    std::vector<std::string> folders;
+    for (std::size_t i = 1; i < words.size(); i++)
+        if (words[i - 1] == "--dir") std::ranges::copy(splitList(words[i]), std::back_inserter(folders));
+    return folders;
+}
+
 } // namespace
+
+std::map<u32, std::string> diskFolders(client::Process& process) {
+    client::Cluster& cluster = process.client().cluster;
+    DiskInfos infos;
+    (void)process.run(askDiskInfos(process.pool(), cluster, infos));
+    std::map<u32, std::string> folders;
+    for (const auto& [id, info] : infos) folders[id] = info.path;
+    if (std::ranges::all_of(cluster.map().disks, [&](const auto& disk) { return folders.contains(disk.id.value); }))
+        return folders;
+    for (const std::string& folder : serverFolders(process.config().file())) {
+        if (std::ranges::any_of(folders, [&](const auto& known) { return known.second == folder; })) continue;
+        const auto format = Config::load(folder + "/FORMAT");
+        if (!format || format->stored("service").empty() || format->stored("cluster") != toHex(cluster.map().cluster.value))
+            continue;
+        folders.emplace(static_cast<u32>(std::strtoul(format->stored("service").c_str(), nullptr, 10)), folder);
+    }
+    return folders;
+}
 
 Task<> askDiskInfos(net::Transport& transport, client::Cluster& cluster, DiskInfos& infos) {
     TaskGroup asked;

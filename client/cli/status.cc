@@ -163,7 +163,7 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
             if (s.id == id) return s.name;
         return std::string("?");
     };
-    u64 servers_up = 0, disks_up = 0, led = 0, whole = 0; // whole: groups with all their members
+    u64 servers_up = 0, disks_fine = 0, led = 0, whole = 0; // whole: groups with all their members
     bool low = false;
     std::set<std::string> silent; // failure domains
     const Policy& policy = client.cluster.defaultPolicy();
@@ -196,7 +196,8 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     for (const auto& [_, d] : client.cluster.services()) {
         if (gone.contains(d.id.value)) continue;
         const bool up = d.up && d.state == registry::DiskState::kUp;
-        disks_up += up;
+        const bool drained = d.state == registry::DiskState::kDraining && repairs.known && !repairs.referred.contains(d.id.value);
+        disks_fine += up || (d.up && drained);
         if (!d.up || d.state == registry::DiskState::kDead) silent.insert(d.domain);
         std::string server;
         for (const auto& row : map.disks)
@@ -211,8 +212,7 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
                                 {"free", d.free},
                                 {"used", d.used},
                                 {"incarnation", d.incarnation.value}});
-        if (d.state == registry::DiskState::kDraining && repairs.known)
-            out["disks"].back()["drained"] = !repairs.referred.contains(d.id.value);
+        if (d.state == registry::DiskState::kDraining && repairs.known) out["disks"].back()["drained"] = drained;
     }
     for (const auto& g : map.groups) {
         std::string leader;
@@ -272,7 +272,7 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     const bool works = !low && led == map.groups.size() && space.has_value() && silent.size() <= parity && written;
     // Files that only miss a block can be read, and nothing is away: they are counted, and raise no alarm.
     const bool healthy = works && troubles.empty() && endangered.unreadable == 0 && servers_up == map.servers.size() &&
-                         disks_up == map.disks.size() && whole == map.groups.size();
+                         disks_fine == map.disks.size() && whole == map.groups.size();
     out["healthy"] = healthy;
     out["degraded"] = works && !healthy;
     out["writable"] = written.has_value();
@@ -317,10 +317,9 @@ void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, 
 }
 
 void addFolders(client::Process& process, StatusReport& report) {
-    DiskInfos infos;
-    (void)process.run(askDiskInfos(process.pool(), process.client().cluster, infos));
+    const std::map<u32, std::string> folders = diskFolders(process);
     for (nlohmann::json& disk : report.facts["disks"])
-        if (const auto info = infos.find(disk["id"].get<u32>()); info != infos.end()) disk["folder"] = info->second.path;
+        if (const auto at = folders.find(disk["id"].get<u32>()); at != folders.end()) disk["folder"] = at->second;
 }
 
 std::string mountsText(const std::string& config, const std::vector<MountPoint>& mounts, bool details) {
@@ -360,7 +359,7 @@ void addStatus(Commands& all) {
             auto done = process.run(status(process.client(), hostFacts(process), troublesOf(process), mounts, report));
             if (!done) return fail(done.error());
             addLocal(config, mounts, report);
-            if (o->json || o->details) addFolders(process, report);
+            if (o->json || o->details || !report.facts["healthy"].get<bool>()) addFolders(process, report);
             if (o->json) {
                 print(report.facts);
             } else {

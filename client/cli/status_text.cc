@@ -126,12 +126,15 @@ struct Problems {
             const std::string disk = fmt::format("disk {} of {}", d["id"].get<u64>(), server);
             const std::string set_up = fmt::format("`skua admin set-up --disk {}`", d["id"].get<u64>());
             const bool silent = d["silent"].get<bool>();
+            const std::string folder =
+                d.contains("folder") ? fmt::format(" (its folder is {})", shownName(textOf(d, "folder"))) : "";
             if (d["full"].get<bool>()) text += disk + " is full; new blocks go to other disks. Remove files, or add disks\n";
             else if (d["up"].get<bool>()) continue;
             else if (silent && state == "up") {
                 if (!away.contains(server) && !ended.contains(server))
-                    text += disk + " does not answer, though its server does; the server's log says why\n";
-            } else if (silent) text += fmt::format("{} is {} and does not answer\n", disk, state);
+                    text +=
+                        fmt::format("{} does not answer, though its server does; the server's log says why{}\n", disk, folder);
+            } else if (silent) text += fmt::format("{} is {} and does not answer{}\n", disk, state, folder);
             else if (state == "dead")
                 text += fmt::format("{} is marked dead by an administrator, but responding; {} uses it again\n", disk, set_up);
             else if (state == "read-only")

@@ -1,4 +1,5 @@
 // ReplaceServer: a human's word that another server takes a server's groups. DropServer: it has taken them.
+// The leader also proposes both to forget a silent server without groups (registry/moves.h).
 // AbandonCopies: a human's word that only one member's copy of a group is to go on.
 #include <set>
 #include "registry/ops/apply.h"

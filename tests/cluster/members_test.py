@@ -10,6 +10,13 @@ from harness import LONG, Cluster, main, promise, wait_for
 SECONDS = 900 if LONG else 20
 
 
+def prepare_fourth(c):
+    with open(f"{c.dir}/run/shard-0.cmd") as f:
+        command = f.read().replace("shard-0", "shard-3")
+    with open(f"{c.dir}/run/shard-3.cmd", "w") as f:
+        f.write(command)
+
+
 @promise
 def without_a_majority_nothing_is_acknowledged_and_with_it_all_goes_on():
     with Cluster(disks=6, shards=1, replicas=3) as c:
@@ -62,10 +69,7 @@ def servers_that_lost_everything_take_their_places_again_while_clients_work():
 def another_server_takes_the_place_of_one_that_runs():
     with Cluster(disks=6, shards=4, replicas=3) as c:
         settled(c)
-        with open(f"{c.dir}/run/shard-0.cmd") as f:
-            command = f.read().replace("shard-0", "shard-3")
-        with open(f"{c.dir}/run/shard-3.cmd", "w") as f:
-            f.write(command)
+        prepare_fourth(c)
         assert c.skua("admin", "replace-server", "shard-0", "--with", "nobody", check=False).returncode == 1
         assert b"runs" in c.skua("admin", "replace-server", "shard-0", check=False).stderr
         assert b"start a new server" in c.skua("admin", "remove-server", "shard-0", check=False).stderr
@@ -78,7 +82,6 @@ def another_server_takes_the_place_of_one_that_runs():
                 assert "shard-0" not in g["members"], g
             wait_for(lambda: "registered id=" in c.log("shard-0").partition("beginning anew")[2], 60, "the old one as an empty server")
             c.kill("shard-0")
-            c.skua("admin", "remove-server", "shard-0")
             wait_for(lambda: all(s["name"] != "shard-0" for s in c.status()["servers"]), 60, "the old one gone from the map")
             c.kill("shard-1")       # two of the three that are left are a majority
             c.skua("mkdir", "/after")
@@ -91,6 +94,30 @@ def another_server_takes_the_place_of_one_that_runs():
             c.skua("admin", "replace-server", "shard-1", "--with", "shard-0")
             settled(c)
             assert all(set(g["members"]) == {"shard-0", "shard-2", "shard-3"} for g in c.status()["groups"] if g["kind"] == "shard")
+
+
+@promise
+def groups_spread_to_a_new_server_and_leave_a_lost_one_by_themselves():
+    with Cluster(disks=6, shards=4, replicas=3, options=("--set", "dead_after=5s")) as c:
+        def copies():
+            members = [m for g in c.status()["groups"] if g["kind"] == "shard" for m in g["members"]]
+            return [members.count(f"shard-{i}") for i in range(4)]
+        prepare_fourth(c)
+        c.start("shard-3")
+        with under_load(c):
+            wait_for(lambda: copies() == [3, 3, 3, 3], 90, "as many groups on the new server")
+            c.kill("shard-1")
+            wait_for(lambda: copies() == [4, 0, 4, 4], 90, "three copies without the lost server")
+            settled(c)
+            assert any('why="shard-1 has been silent' in c.log(f"registry-{i}") for i in range(3))
+            if not LONG:
+                return
+            c.start("shard-1")
+            wait_for(lambda: copies() == [3, 3, 3, 3], 90, "groups on the server that has returned")
+            c.skua("admin", "remove-server", "shard-0", timeout=90)     # it shares groups with every other server
+            c.kill("shard-0")
+            assert copies() == [0, 4, 4, 4]
+            settled(c)
 
 
 @promise

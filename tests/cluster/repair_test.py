@@ -36,16 +36,17 @@ def whole(c):
 
 
 def damage(c, data):
-    """Some bytes of the first block of this file."""
-    spoilt = 0
+    """Spoils some bytes of the first block of this file. Returns the segment and the position of the block."""
+    spoilt = []
     for path in glob.glob(f"{c.dir}/blocks-*/disk0/segments/*"):
         with open(path, "r+b") as f:
             at = f.read().find(data[:64])
             if at >= 0:
                 f.seek(at + 9)
                 f.write(b"damage")
-                spoilt += 1
-    assert spoilt == 1, spoilt
+                spoilt.append((path, at))
+    assert len(spoilt) == 1, spoilt
+    return spoilt[0]
 
 
 @promise
@@ -92,6 +93,32 @@ def a_damaged_block_is_written_again():
 
 
 @promise
+def a_wrong_mark_is_cleared_although_no_other_disk_can_take_the_block():
+    with cluster(6) as c:
+        data = os.urandom(3_000_000)
+        c.skua("put", "/f", input=data)
+        segment, at = damage(c, data)
+        name = os.path.relpath(segment, c.dir).split("/")[0]
+        others = [f"blocks-{i}" for i in range(6) if f"blocks-{i}" != name][:2]
+        c.skua("admin", "set-read-only", "--disk", name)    # repair waits until the block is right again
+        assert b"1 damaged" in c.skua("admin", "scrub", "--now", name, check=False).stdout
+        with open(segment, "r+b") as f:
+            f.seek(at)
+            f.write(data[:64])
+        assert b"and whole" in c.skua("admin", "scrub", "--now", name).stdout
+        assert b"/f" in c.skua("find", "--endangered").stdout
+        for other in others:        # three other blocks are too few to compute it
+            c.kill(other)
+        assert_readable(c, {"/f": data})
+        assert all(d["folder"] == f"{c.dir}/{d['server']}/disk0" for d in c.status()["disks"]), "also of silent disks"
+        c.skua("admin", "set-up", "--disk", name)
+        wait_for(lambda: (c.status()["repair"] or {}).get("bytes_per_s"), 30, "a copy of the block on its own disk")
+        for other in others:
+            c.start(other)
+        wait_for(lambda: whole(c), 60, "no mark")
+
+
+@promise
 def a_disk_is_replaced_by_an_empty_one_as_the_manual_says():
     with cluster(6) as c:
         files = write(c, 4)
@@ -126,9 +153,11 @@ def a_disk_is_drained_and_removed():
         assert refused.returncode == 1 and b"drain" in refused.stderr, refused
         c.skua("admin", "drain", disk)
         wait_for(lambda: f"disk {disk} of blocks-3 is drained" in c.status_text(), 40, "an empty disk")
+        wait_for(lambda: whole(c), 20, "a healthy cluster with the drained disk")
         c.skua("admin", "remove", disk)
         c.kill("blocks-3")
         wait_for(lambda: whole(c), 60, "a healthy cluster without it")
+        wait_for(lambda: b"blocks-3" not in c.skua("admin", "servers").stdout, 20, "a list without the retired server")
         for name in ("blocks-0", "blocks-1"):
             c.kill(name)
         assert_readable(c, files)
