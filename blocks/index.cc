@@ -152,6 +152,25 @@ Result<> Index::load(const Loader& loader) {
                 });
 }
 
+u64 Index::smallFileBytes() {
+    u64 bytes = 0;
+    db_->GetIntProperty(tables_[1], rocksdb::DB::Properties::kTotalBlobFileSize, &bytes);
+    return bytes;
+}
+
+Result<> Index::compactSmall() {
+    rocksdb::CompactRangeOptions o;
+    o.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForce;
+    o.blob_garbage_collection_policy = rocksdb::BlobGarbageCollectionPolicy::kForce;
+    o.blob_garbage_collection_age_cutoff = 1;
+    o.canceled = &cancelled_;
+    // The log has the blocks too, and RocksDB keeps it until both tables are flushed.
+    auto s = db_->Flush(rocksdb::FlushOptions(), tables_);
+    if (s.ok()) s = db_->CompactRange(o, tables_[1], nullptr, nullptr);
+    if (!s.ok()) return errorOf("index", s);
+    return Ok{};
+}
+
 Result<> Index::readSmall(const BlockId& id, std::span<u8> data, std::span<u64> sums) {
     rocksdb::PinnableSlice value;
     if (const auto newer = salvaged_[1].find(smallKey(id)); newer != salvaged_[1].end()) {

@@ -6,6 +6,7 @@
 // All calls block: on an offload thread, or before the service begins. Thread-safe.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -29,6 +30,9 @@ struct IndexChange {
     std::optional<std::string> value; // none: erased
     bool small = false;               // in the table `small`
 };
+
+// What a small block uses in the index's files: its data, and an upper bound for its sums, key and record header.
+constexpr u32 smallBytesOf(u32 length) { return length + 80; }
 
 class Index {
 public:
@@ -54,6 +58,12 @@ public:
     // All rows; segments first.
     Result<> load(const Loader& loader);
 
+    // The size of the files with small blocks, erased ones included.
+    u64 smallFileBytes();
+    // Rewrites those files without the erased blocks. It needs room for a copy of the others.
+    Result<> compactSmall();
+    void cancelCompaction() { cancelled_ = true; } // and all later ones; does not block
+
     // `data` has the block's length, `sums` its number of pages.
     Result<> readSmall(const BlockId& id, std::span<u8> data, std::span<u64> sums);
     Result<std::vector<BlockInfo>> list(const BlockId& after, u32 limit);
@@ -62,6 +72,7 @@ private:
     Index() = default;
     Result<> scan(char table, const std::string& from,
                   const std::function<Result<bool>(std::string_view key, std::string_view value)>& visit);
+    std::atomic<bool> cancelled_ = false;
     std::string damage_;
     LoggedRows salvaged_; // newer than those in db_; none without damage
     std::unique_ptr<rocksdb::DB> db_;

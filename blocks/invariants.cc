@@ -18,7 +18,7 @@ std::vector<std::string> problems(Index& index, u64 segment_bytes) {
     loader.segment = [&](u32 segment, const SegmentRow& row) -> Result<> {
         const auto size_class = classWith(row.slot_data);
         if (!size_class || segment == 0) out.push_back("segment " + std::to_string(segment) + " has an unknown class");
-        else slots.addSegment(segment, *size_class, row.written);
+        else slots.addSegment(segment, *size_class, 0);
         return Ok{};
     };
     loader.block = [&](const BlockId& id, const BlockRow& row) -> Result<> {
@@ -27,7 +27,8 @@ std::vector<std::string> problems(Index& index, u64 segment_bytes) {
             out.push_back(name(id) + " has an impossible length");
         else if (row.segment == 0 && row.length > kSmallBlock) out.push_back(name(id) + " is too long for a small block");
         if (row.segment == 0) return Ok{};
-        if (!slots.take({row.segment, row.slot})) out.push_back(name(id) + " lies in no slot, or in another block's");
+        if (!slots.take({row.segment, row.slot}, storedBytes(row.length)))
+            out.push_back(name(id) + " lies in no slot, or in another block's");
         else if (classData(slots.classOfSegment(row.segment)) < row.length) out.push_back(name(id) + " is longer than its slot");
         return Ok{};
     };

@@ -32,7 +32,7 @@ const std::set<std::string> kDiskEntries = {"FORMAT",   "FORMAT.new", "LOCK",   
 struct RunFlags {
     Common common;
     std::string name, disk_class, address_file, advertise, monitor;
-    u64 ahead_mib = 64, scrub_days = 14, repair_mib_s = 0, spin_us = 0, unclaimed_hours = 30;
+    u64 ahead_mib = 32, scrub_days = 14, repair_mib_s = 0, spin_us = 0, unclaimed_hours = 30;
 };
 
 int fail(const Error& e) {
@@ -216,7 +216,7 @@ int start(int argc, char** argv) {
         f.option("--address-file", r.address_file, "File that gets the server's address when it listens");
         f.option("--monitor", r.monitor, net::kMonitorHelp);
         f.option("--class", r.disk_class, "Class of the disks, for policies");
-        f.option("--ahead-mib", r.ahead_mib, "Space that is prepared ahead in each size class, MiB per disk");
+        f.option("--ahead-mib", r.ahead_mib, "Space that is prepared ahead of need, MiB per disk");
         f.option("--scrub-days", r.scrub_days, "Read and verify all blocks once in this many days; 0: never");
         f.option("--unclaimed-hours", r.unclaimed_hours,
                  "Blocks that no file refers to are erased after so long: a client that slept may still have use for them");

@@ -1,7 +1,7 @@
 // What a disk of a block service holds (docs/formats.md, "A disk of blocks").
 //
 //   DIR/FORMAT            text, `key = value`: whose disk this is (disk.h); its flock is the disk's lock
-//   DIR/segments/000001   slots of one size class, one behind the other (slots.h); numbers from 1
+//   DIR/segments/000001   a sparse file with slots of one size class (slots.h); numbers from 1
 //   DIR/index/            RocksDB, with a log, every batch synced:
 //
 //     table       key                 value
@@ -36,7 +36,7 @@ struct BlockRow {
 
 struct SegmentRow {
     u32 slot_data = 0;    // bytes of data of each slot: classData() of its class
-    bool written = false; // every slot has been written once
+    bool written = false; // only releases up to format 4 use it: every slot has been written once
     FIELDS(slot_data, written)
 };
 

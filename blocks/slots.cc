@@ -1,6 +1,7 @@
 #include "blocks/slots.h"
 
 #include <algorithm>
+#include <utility>
 #include "blocks/schema.h"
 #include "core/base/check.h"
 
@@ -19,154 +20,128 @@ std::optional<u32> classWith(u32 data_bytes) {
     return std::nullopt;
 }
 
-u32 slotBytes(u32 c) { return classData(c) + sumsBytes(classData(c) / kPage); }
+u32 storedBytes(u32 length) { return length + sumsBytes(length / kPage); }
 
-// What the sets and totals say of a segment; called around every change of it.
-void Slots::remember(u32 segment, const Segment& s) {
-    Class& c = classes_[s.size_class];
-    if (s.free) c.with_free.insert(segment);
-    if (s.ready) c.with_ready.insert(segment);
-    if (s.free == s.state.size()) empty_.insert(segment);
-    c.ready += s.ready;
-    freeBytes_ += static_cast<u64>(s.free) * slotBytes(s.size_class);
-    freeForLarge_ += forLarge(s);
+u32 slotBytes(u32 c) { return storedBytes(classData(c)); }
+
+void Slots::Segment::set(u32 index, Slot slot) {
+    const Slot before = std::exchange(slots.at(index), slot);
+    if (before.used == 0) (before.backed > 0 ? ready : fresh)--;
+    if (slot.used == 0) (slot.backed > 0 ? ready : fresh)++;
+    used = used - before.used + slot.used;
 }
 
-void Slots::forget(u32 segment, const Segment& s) {
+// Takes a segment out of the sets and totals before it changes. remember() puts it back.
+Slots::Segment& Slots::forget(u32 segment) {
+    Segment& s = segments_.at(segment);
     Class& c = classes_[s.size_class];
-    c.with_free.erase(segment);
+    c.with_fresh.erase(segment);
     c.with_ready.erase(segment);
-    empty_.erase(segment);
     c.ready -= s.ready;
-    freeBytes_ -= static_cast<u64>(s.free) * slotBytes(s.size_class);
-    freeForLarge_ -= forLarge(s);
+    bySpare_.erase({s.spare(), segment});
+    occupied_ -= s.occupied;
+    spare_ -= s.spare();
+    return s;
 }
 
-u64 Slots::forLarge(const Segment& s) const {
-    if (s.free != s.state.size() && classData(s.size_class) < kLargeSlot) return 0;
-    return static_cast<u64>(s.free) * slotBytes(s.size_class);
+void Slots::remember(u32 segment) {
+    Segment& s = segments_.at(segment);
+    s.occupied = std::max(s.occupied, s.used); // some file systems compress, or allocate late
+    s.overhead = std::min(s.overhead, s.occupied - s.used);
+    Class& c = classes_[s.size_class];
+    if (s.fresh > 0 && !s.trimming) c.with_fresh.insert(segment);
+    if (s.ready > 0 && !s.trimming) c.with_ready.insert(segment);
+    c.ready += s.ready;
+    if (s.spare() > 0) bySpare_.emplace(s.spare(), segment);
+    occupied_ += s.occupied;
+    spare_ += s.spare();
 }
 
-void Slots::addSegment(u32 segment, u32 size_class, bool written) {
+void Slots::addSegment(u32 segment, u32 size_class, u64 occupied) {
     CHECK(size_class < kClasses && !segments_.contains(segment));
-    Segment s;
+    const bool without_holes = occupied >= segmentBytes_;
+    Segment& s = segments_[segment];
     s.size_class = size_class;
-    const u32 n = slotsOf(size_class);
-    s.state.assign(n, State::kFree);
-    s.written.assign(n, written);
-    s.free = n;
-    s.ready = written ? n : 0;
-    s.unwritten = written ? 0 : n;
-    remember(segment, segments_.emplace(segment, std::move(s)).first->second);
+    s.slots.assign(slotsOf(size_class), Slot{0, without_holes ? slotBytes(size_class) : 0});
+    (without_holes ? s.ready : s.fresh) = slotsOf(size_class);
+    s.occupied = occupied;
+    remember(segment);
 }
 
 void Slots::dropSegment(u32 segment) {
-    const auto it = segments_.find(segment);
-    CHECK(it != segments_.end() && it->second.free == it->second.state.size());
-    forget(segment, it->second);
-    segments_.erase(it);
+    CHECK(isEmpty(segment));
+    forget(segment);
+    segments_.erase(segment);
 }
 
-void Slots::setState(u32 segment, u32 slot, State state) {
-    Segment& s = segments_.at(segment);
-    CHECK(slot < s.state.size() && s.state[slot] != state);
-    const bool was = s.state[slot] == State::kFree, is = state == State::kFree;
-    forget(segment, s);
-    s.state[slot] = state;
-    if (was && !is) {
-        s.free--;
-        s.ready -= s.written[slot];
-    } else if (!was && is) {
-        s.free++;
-        s.ready += s.written[slot];
-    }
-    remember(segment, s);
-}
-
-void Slots::setWritten(Segment& s, u32 slot) {
-    CHECK(s.state[slot] != State::kFree); // so that `ready` need not change
-    if (!s.written[slot]) s.unwritten--;
-    s.written[slot] = true;
+void Slots::setOccupied(u32 segment, u64 bytes) {
+    forget(segment).occupied = bytes;
+    remember(segment);
 }
 
 bool Slots::exists(Place p) const {
     const auto it = segments_.find(p.segment);
-    return it != segments_.end() && p.slot < it->second.state.size();
+    return it != segments_.end() && p.slot < it->second.slots.size();
 }
 
-bool Slots::take(Place p) {
-    if (!exists(p) || segments_.at(p.segment).state[p.slot] != State::kFree) return false;
-    setState(p.segment, p.slot, State::kTaken);
-    setWritten(segments_.at(p.segment), p.slot);
+std::optional<Place> Slots::findFree(u32 size_class, bool ready) const {
+    const std::set<u32>& candidates = ready ? classes_[size_class].with_ready : classes_[size_class].with_fresh;
+    if (candidates.empty()) return std::nullopt;
+    const std::vector<Slot>& slots = segments_.at(*candidates.begin()).slots;
+    const auto found = std::ranges::find_if(slots, [&](Slot slot) { return slot.used == 0 && (slot.backed > 0) == ready; });
+    CHECK(found != slots.end());
+    return Place{*candidates.begin(), static_cast<u32>(found - slots.begin())};
+}
+
+void Slots::setBacked(Place p, u32 bytes) {
+    Slot& slot = segments_.at(p.segment).slots.at(p.slot);
+    CHECK(slot.used > 0); // so the counts of free slots do not change
+    slot.backed = std::max(slot.backed, bytes);
+}
+
+bool Slots::take(Place p, u32 bytes) {
+    if (!exists(p) || segments_.at(p.segment).slots[p.slot].used > 0) return false;
+    forget(p.segment).set(p.slot, {bytes, backedBytes(p)});
+    remember(p.segment);
     return true;
 }
 
-std::optional<u32> Slots::find(const Segment& s, bool written) const {
-    for (u32 i = 0; i < s.state.size(); i++)
-        if (s.state[i] == State::kFree && s.written[i] == written) return i;
-    return std::nullopt;
+void Slots::shrink(Place p, u32 bytes) {
+    Segment& s = forget(p.segment);
+    const Slot before = s.slots.at(p.slot);
+    CHECK(before.used > 0 && bytes <= before.used);
+    s.set(p.slot, {bytes, before.backed});
+    remember(p.segment);
 }
 
-std::optional<Place> Slots::allocate(u32 size_class) {
-    Class& c = classes_[size_class];
-    c.used = true;
-    const bool ready = !c.with_ready.empty();
-    if (!ready && c.with_free.empty()) return std::nullopt;
-    const u32 segment = ready ? *c.with_ready.begin() : *c.with_free.begin();
-    const Place p{segment, *find(segments_.at(segment), ready)};
-    setState(p.segment, p.slot, State::kTaken);
-    return p;
+std::optional<u32> Slots::segmentWithMostSpare() const {
+    if (bySpare_.empty()) return std::nullopt;
+    return bySpare_.rbegin()->second;
 }
 
-std::optional<Place> Slots::allocateLarger(u32 size_class) {
-    for (u32 c = size_class + 1; c < kClasses && classData(c) < 2 * classData(size_class); c++)
-        if (!classes_[c].with_free.empty()) return allocate(c);
-    return std::nullopt;
-}
-
-void Slots::release(Place p) {
-    Segment& s = segments_.at(p.segment);
-    CHECK(s.state.at(p.slot) == State::kTaken);
-    setWritten(s, p.slot);
-    setState(p.segment, p.slot, State::kFree);
-}
-
-void Slots::releaseUnwritten(Place p) {
-    CHECK(segments_.at(p.segment).state.at(p.slot) == State::kTaken);
-    setState(p.segment, p.slot, State::kFree);
-}
-
-std::optional<Place> Slots::beginFill(u32 size_class) {
-    for (const u32 segment : classes_[size_class].with_free) {
-        const Segment& s = segments_.at(segment);
-        if (s.free == s.ready) continue;
-        const Place p{segment, *find(s, false)};
-        setState(p.segment, p.slot, State::kFilling);
-        return p;
+std::vector<Slots::Range> Slots::beginTrim(u32 segment) {
+    Segment& s = forget(segment);
+    s.trimming = s.used;
+    remember(segment);
+    std::vector<Range> unused;
+    u64 from = 0;
+    for (u32 i = 0; i < s.slots.size(); i++) {
+        if (s.slots[i].used == 0) continue;
+        const u64 begin = offsetOf({segment, i});
+        if (from < begin) unused.push_back({from, begin - from});
+        from = begin + s.slots[i].used;
     }
-    return std::nullopt;
+    if (from < segmentBytes_) unused.push_back({from, segmentBytes_ - from});
+    return unused;
 }
 
-void Slots::endFill(Place p, bool written) {
-    Segment& s = segments_.at(p.segment);
-    CHECK(s.state.at(p.slot) == State::kFilling);
-    if (written) setWritten(s, p.slot);
-    setState(p.segment, p.slot, State::kFree);
-}
-
-bool Slots::allWritten(u32 segment) const { return segments_.at(segment).unwritten == 0; }
-
-std::optional<u32> Slots::emptySegment() const {
-    if (empty_.empty()) return std::nullopt;
-    for (const u32 segment : empty_)
-        if (segments_.at(segment).unwritten == 0) return segment;
-    return *empty_.begin();
-}
-
-void Slots::changeClass(u32 segment, u32 size_class) {
-    const bool written = allWritten(segment);
-    dropSegment(segment);
-    addSegment(segment, size_class, written);
+void Slots::endTrim(u32 segment, bool punched, u64 occupied) {
+    Segment& s = forget(segment);
+    for (u32 i = 0; punched && i < s.slots.size(); i++) s.set(i, {s.slots[i].used, std::min(s.slots[i].backed, s.slots[i].used)});
+    s.occupied = occupied;
+    s.overhead = occupied - std::min(occupied, s.trimming.value());
+    s.trimming.reset();
+    remember(segment);
 }
 
 u64 Slots::offsetOf(Place p) const { return static_cast<u64>(p.slot) * slotBytes(segments_.at(p.segment).size_class); }

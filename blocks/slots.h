@@ -1,13 +1,12 @@
 // Slots: which places of a disk are free. Pure, in memory; the index says after a restart what is taken.
 //
 // Size classes are two per doubling from 16 to 64 KiB of data, then four per doubling to 16 MiB; a slot is
-// larger by the sums that follow the data. A segment is a file of slots of one class. A slot goes round:
+// larger by the sums that follow the data. A segment is a sparse file of slots of one class, so a slot is only an address:
+// a block *uses* its length and its sums, and the rest of the file needs no disk space.
 //
-//   free --allocate()--> taken --release()--> free          written by then: "ready" from now on
-//   free --beginFill()--> filling --endFill()--> free       zeros were written ahead of need
-//
-// Overwriting what was written once is twice as fast as fresh space (docs/architecture.md), so ready slots go first.
-// A segment without taken slots can change its class. Thread-safety: none.
+// What a file occupies beyond that is *spare*. Overwriting it is twice as fast as writing fresh space (docs/architecture.md),
+// so free slots that still have their space ("ready") go first. A trim returns the spare space of a segment to the file
+// system, where every class can have it. Thread-safety: none.
 #pragma once
 
 #include <map>
@@ -29,8 +28,7 @@ static_assert(classData(0) == 16u << 10 && classData(kSmallClasses) == 64u << 10
 u32 classOf(u32 bytes);                       // the smallest that takes them; 1 <= bytes <= kMaxBlock
 std::optional<u32> classWith(u32 data_bytes); // the one of exactly this size: what a row names
 u32 slotBytes(u32 c);
-
-inline constexpr u32 kLargeSlot = 1u << 20; // data
+u32 storedBytes(u32 length); // what a block of whole pages uses, with its sums
 
 struct Place {
     u32 segment = 0, slot = 0;
@@ -41,67 +39,65 @@ class Slots {
 public:
     explicit Slots(u64 segment_bytes) : segmentBytes_(segment_bytes) {}
 
-    // `written`: every slot of it was written once.
-    void addSegment(u32 segment, u32 size_class, bool written);
+    void addSegment(u32 segment, u32 size_class, u64 occupied);
     void dropSegment(u32 segment); // an empty one
+    // Records how much space the file system has given to the segment's file.
+    void setOccupied(u32 segment, u64 bytes);
     bool exists(Place place) const;
+    bool isEmpty(u32 segment) const { return segments_.at(segment).used == 0; }
     u32 slotsOf(u32 size_class) const { return static_cast<u32>(segmentBytes_ / slotBytes(size_class)); }
-    // After a restart. False: there is no such slot, or it is taken: two rows name it.
-    bool take(Place place);
 
-    // A ready slot of the class if there is one, else any.
-    std::optional<Place> allocate(u32 size_class);
-    // In the smallest larger class (less than twice as large) that has a free slot.
-    std::optional<Place> allocateLarger(u32 size_class);
-    void release(Place place);          // `taken`; it has been written
-    void releaseUnwritten(Place place); // `taken`; nothing was written to it
+    // A free slot of the class that is ready, or one that is not.
+    std::optional<Place> findFree(u32 size_class, bool ready) const;
+    // So many bytes at the start of the slot are known to have disk space.
+    u32 backedBytes(Place place) const { return segments_.at(place.segment).slots.at(place.slot).backed; }
+    void setBacked(Place place, u32 bytes);
+    // False: there is no such slot, or it is taken.
+    bool take(Place place, u32 bytes);
+    void shrink(Place place, u32 bytes); // the block is shorter than its writer announced
+    void release(Place place) { shrink(place, 0); }
 
-    std::optional<Place> beginFill(u32 size_class); // a free slot that was never written
-    void endFill(Place place, bool written);
-    bool allWritten(u32 segment) const;
-
-    // A segment all of whose slots are free; ready ones first. With its new class nothing else changes:
-    // its bytes were written.
-    std::optional<u32> emptySegment() const;
-    void changeClass(u32 segment, u32 size_class);
+    struct Range {
+        u64 offset = 0, length = 0;
+    };
+    std::optional<u32> segmentWithMostSpare() const;
+    // Returns all unused ranges of the file. findFree() skips the segment until endTrim().
+    std::vector<Range> beginTrim(u32 segment);
+    // Space that the file still occupies in vain no longer counts as spare, so that it is not trimmed again and again.
+    void endTrim(u32 segment, bool punched, u64 occupied);
 
     u64 offsetOf(Place place) const;
     u32 classOfSegment(u32 segment) const;
     u64 readyBytes(u32 size_class) const; // data that fits into ready slots
-    bool everUsed(u32 size_class) const { return classes_[size_class].used; }
-    u64 freeBytes() const { return freeBytes_; } // in free slots
-    // Of those, in empty segments and in slots of at least kLargeSlot: where long files still find room.
-    u64 freeForLarge() const { return freeForLarge_; }
-    std::size_t segments() const { return segments_.size(); }
-    std::size_t emptySegments() const { return empty_.size(); }
-    u64 segmentBytes() const { return segmentBytes_; }
+    u64 occupiedBytes() const { return occupied_; }
+    u64 spareBytes() const { return spare_; }
 
 private:
-    enum class State : u8 { kFree, kTaken, kFilling };
+    struct Slot {
+        u32 used = 0, backed = 0; // bytes; a free slot uses none
+    };
     struct Segment {
         u32 size_class = 0;
-        std::vector<State> state;
-        std::vector<bool> written;
-        u32 free = 0, ready = 0; // free ones; free ones that were written
-        u32 unwritten = 0;       // of any state
+        std::vector<Slot> slots;
+        u32 ready = 0, fresh = 0; // free slots with and without disk space
+        u64 used = 0, occupied = 0;
+        u64 overhead = 0;            // occupied and unused, but a trim does not free it
+        std::optional<u64> trimming; // what was used when the running trim began
+        u64 spare() const { return used == 0 ? occupied : occupied - used - overhead; }
+        void set(u32 index, Slot slot);
     };
     struct Class {
-        std::set<u32> with_ready, with_free; // segments, lowest first
-        u64 ready = 0;                       // slots
-        bool used = false;                   // something was allocated since the start
+        std::set<u32> with_ready, with_fresh; // segments, lowest first
+        u64 ready = 0;                        // slots
     };
-    std::optional<u32> find(const Segment& s, bool written) const;
-    void setState(u32 segment, u32 slot, State state);
-    void setWritten(Segment& s, u32 slot);
-    void remember(u32 segment, const Segment& s);
-    void forget(u32 segment, const Segment& s);
-    u64 forLarge(const Segment& s) const;
+    Segment& forget(u32 segment);
+    void remember(u32 segment);
 
     u64 segmentBytes_;
     std::map<u32, Segment> segments_;
     Class classes_[kClasses];
-    std::set<u32> empty_;
-    u64 freeBytes_ = 0, freeForLarge_ = 0;
+    std::set<std::pair<u64, u32>> bySpare_; // segments that have spare bytes
+    u64 occupied_ = 0, spare_ = 0;
 };
 
 } // namespace skua::blocks

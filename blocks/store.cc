@@ -17,12 +17,6 @@ namespace {
 
 constexpr std::size_t kCommitsTogether = 256;
 constexpr u32 kErrorsPerMinute = 3;
-constexpr u64 kLeastFileSystemFree = 32u << 20; // below it the index could not be written
-
-std::string segmentName(u32 segment) {
-    std::string n = std::to_string(segment);
-    return std::string(n.size() < 6 ? 6 - n.size() : 0, '0') + n;
-}
 
 } // namespace
 
@@ -59,6 +53,8 @@ Result<> Store::start() {
     started_ = true;
     tasks_.spawn(maintain());
     tasks_.spawn(fill());
+    tasks_.spawn(returnSpareSpace());
+    tasks_.spawn(compactSmallBlocks());
     return Ok{};
 }
 
@@ -67,8 +63,8 @@ Result<> Store::load() {
     loader.segment = [&](u32 segment, const SegmentRow& row) -> Result<> {
         const auto size_class = classWith(row.slot_data);
         if (!size_class || segment == 0) return Error(Code::Corrupt, "index: a segment of an unknown class");
-        TRY_OK(openSegmentIfThere(segment));
-        slots_.addSegment(segment, *size_class, row.written);
+        TRY(const u64 occupied, openSegmentIfThere(segment));
+        slots_.addSegment(segment, *size_class, occupied);
         return Ok{};
     };
     loader.block = [&](const BlockId& id, const BlockRow& row) -> Result<> {
@@ -76,8 +72,8 @@ Result<> Store::load() {
         if (row.length == 0 || row.length % kPage != 0 || row.length > kMaxBlock)
             return Error(Code::Corrupt, "index: a block of an impossible length");
         if (row.segment == 0) {
-            smallBytes_ += row.length;
-        } else if (!slots_.take(place) && !(lostRows() && slots_.exists(place))) {
+            smallBytes_ += smallBytesOf(row.length);
+        } else if (!slots_.take(place, storedBytes(row.length)) && !(lostRows() && slots_.exists(place))) {
             // With lost rows two blocks may claim one slot: their sums tell whose bytes are in it.
             if (lostRows()) return Ok{};
             return Error(Code::Corrupt, "index: two blocks in one slot, or a block in none");
@@ -85,6 +81,7 @@ Result<> Store::load() {
             if (lostRows()) return Ok{};
             return Error(Code::Corrupt, "index: a block is longer than its slot");
         }
+        if (row.segment != 0) slots_.setBacked(place, storedBytes(row.length));
         const bool bad = row.bad || (row.segment != 0 && files_.at(row.segment)->fd < 0);
         blocks_[id] = Entry{place, row.length, row.sum, bad};
         usedBytes_ += row.length;
@@ -96,6 +93,7 @@ Result<> Store::load() {
         return Ok{};
     };
     TRY_OK(index_->load(loader));
+    erasedSmallBytes_ = std::max(index_->smallFileBytes(), smallBytes_) - smallBytes_;
     return removeUnusedSegment();
 }
 
@@ -128,14 +126,14 @@ Result<> Store::removeUnusedSegment() {
 }
 
 // Without the file its blocks are bad, until a start finds it again.
-Result<> Store::openSegmentIfThere(u32 segment) {
+Result<u64> Store::openSegmentIfThere(u32 segment) {
     const auto opened = openSegment(segment);
-    if (opened) return Ok{};
+    if (opened) return *opened;
     if (opened.code() != Code::NotFound && opened.code() != Code::Corrupt && opened.code() != Code::Io) return opened.error();
     noteDamage(opened.error().detail);
     files_.try_emplace(segment, std::make_unique<SegmentFile>());
     lastSegment_ = std::max(lastSegment_, segment);
-    return Ok{};
+    return u64{0};
 }
 
 void Store::noteDamage(const std::string& what) {
@@ -148,8 +146,10 @@ void Store::noteDamage(const std::string& what) {
             dir_, what);
 }
 
-Result<> Store::openSegment(u32 segment) {
-    const std::string path = dir_ + "/segments/" + segmentName(segment);
+std::string Store::segmentPath(u32 segment) const { return fmt::format("{}/segments/{:06}", dir_, segment); }
+
+Result<u64> Store::openSegment(u32 segment) {
+    const std::string path = segmentPath(segment);
     const int flags = O_RDWR | O_CLOEXEC | (direct_ ? O_DIRECT : 0);
     const int fd = ::open(path.c_str(), flags);
     if (fd < 0) {
@@ -164,12 +164,13 @@ Result<> Store::openSegment(u32 segment) {
     if (::fstat(fd, &at) < 0 || static_cast<u64>(at.st_size) < options_.segment)
         return Error(Code::Corrupt, fmt::format("{} has become shorter", path));
     lastSegment_ = std::max(lastSegment_, segment);
-    return Ok{};
+    return static_cast<u64>(at.st_blocks) * S_BLKSIZE;
 }
 
 Task<> Store::stop() {
     stopping_.set();
     fillWanted_.set();
+    if (index_) index_->cancelCompaction();
     std::vector<WritingPtr> all;
     for (auto& [id, w] : open_) all.push_back(w);
     for (auto& w : all)
@@ -201,7 +202,6 @@ Task<> Store::maintain() {
         for (auto& [id, w] : open_)
             if (!w->finishing && w->ready && w->heard.value + options_.expire_ns < now.value) silent.push_back(w);
         for (auto& w : silent) leave(w);
-        co_await giveBackSegments();
     }
     co_return Ok{};
 }
@@ -291,19 +291,6 @@ Task<> Store::commitLoop() {
     co_return Ok{};
 }
 
-u64 Store::reserve() const { return std::clamp<u64>(options_.capacity / 50, 16u << 20, 2ull << 30); }
-
-u64 Store::freeBytes() const {
-    const u64 taken = allocated() + reserve();
-    u64 room = options_.capacity > taken ? options_.capacity - taken : 0;
-    // What the file system has left bounds what can be added, not what is overwritten.
-    room = std::min(room, fileSystemFree_ > reserve() ? fileSystemFree_ - reserve() : 0);
-    if (fileSystemFree_ < kLeastFileSystemFree) return 0;
-    // Room comes in whole segments. What is less, and free slots of smaller classes, serve small blocks and are not
-    // counted: who looks at this wants to store long files.
-    return room / options_.segment * options_.segment + slots_.freeForLarge();
-}
-
 const Store::Entry* Store::find(const BlockId& id) const {
     const auto it = blocks_.find(id);
     return it == blocks_.end() ? nullptr : &it->second;
@@ -323,179 +310,6 @@ void Store::fillInfo(DiskInfo& info) const {
     info.erased_blocks = erased_;
     info.errors = errors_;
     info.read_only = readOnly_;
-}
-
-// --- segments: files of slots ---------------------------------------------------------------------------
-
-bool Store::busyNow() const {
-    constexpr u64 kQuiet = 50 * kMillisecond;
-    return writes_.free() < options_.max_writes || readsNow_ > 0 || ring_.now().value < lastUse_.value + kQuiet;
-}
-
-Task<Result<Place>> Store::takeSlot(u32 size_class) {
-    if (auto place = slots_.allocate(size_class)) {
-        if (options_.ahead && slots_.readyBytes(size_class) < options_.ahead / 2) fillWanted_.set();
-        co_return *place;
-    }
-    // One at a time: whoever waited finds the slots of the segment that the first one made.
-    co_await making_.acquire();
-    auto place = co_await makeRoom(size_class);
-    making_.release();
-    fillWanted_.set();
-    co_return place;
-}
-
-Task<Result<Place>> Store::makeRoom(u32 size_class) {
-    if (auto place = slots_.allocate(size_class)) co_return *place;
-    if (fileSystemFree_ < kLeastFileSystemFree) co_return Error(Code::NoSpace, dir_ + ": the file system is full");
-    // A class of its own for every size is a luxury of disks that are not half full.
-    if (allocated() > options_.capacity / 2)
-        if (auto place = slots_.allocateLarger(size_class)) co_return *place;
-    Result<> made = Error(Code::NoSpace, dir_ + " is full");
-    const bool room = allocated() + options_.segment + reserve() <= options_.capacity &&
-                      fileSystemFree_ > options_.segment + kLeastFileSystemFree;
-    if (room) made = co_await makeSegment(size_class);
-    if (!made) {
-        if (const auto empty = slots_.emptySegment()) {
-            // In memory at once, so that nobody takes its old slots; the index hears of it before it hears of
-            // any block in the new ones, because commits keep their order.
-            const bool written = slots_.allWritten(*empty);
-            slots_.changeClass(*empty, size_class);
-            std::vector<IndexChange> changes;
-            changes.push_back({segmentKey(*empty), wire::encode(SegmentRow{classData(size_class), written}), false});
-            const auto place = slots_.allocate(size_class);
-            const auto done = co_await commit(std::move(changes));
-            if (!done) {
-                slots_.releaseUnwritten(*place);
-                co_return done.error();
-            }
-            co_return *place;
-        }
-    }
-    if (auto place = slots_.allocate(size_class)) co_return *place;
-    if (auto place = slots_.allocateLarger(size_class)) co_return *place;
-    co_return made ? Error(Code::NoSpace, dir_ + " is full") : made.error();
-}
-
-// The file is durable before its row is, and its row before any row of a block in it (commits keep order).
-Task<Result<>> Store::makeSegment(u32 size_class) {
-    if (readOnly_) co_return Error(Code::ReadOnly, dir_ + " takes no new blocks");
-    const u32 segment = ++lastSegment_;
-    const std::string folder = dir_ + "/segments", path = folder + "/" + segmentName(segment);
-    Result<> result = Ok{};
-    auto job = offload_.run([&] {
-        const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-        if (fd < 0) {
-            result = Error(fromErrno(errno), path);
-            return;
-        }
-        int error = 0;
-        if (::fallocate(fd, 0, 0, static_cast<off_t>(options_.segment)) < 0) error = errno;
-        // A file system that cannot reserve: the file has holes, and a full disk is found out by writing.
-        if (error == EOPNOTSUPP && ::ftruncate(fd, static_cast<off_t>(options_.segment)) == 0) error = 0;
-        if (error == 0 && ::fsync(fd) < 0) error = errno;
-        ::close(fd);
-        const int at = ::open(folder.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        if (error == 0 && (at < 0 || ::fsync(at) < 0)) error = errno;
-        if (at >= 0) ::close(at);
-        if (error) {
-            ::unlink(path.c_str());
-            result = Error(fromErrno(error), path + ": " + std::strerror(error));
-        }
-    });
-    co_await job;
-    CO_TRY_OK(result);
-    CO_TRY_OK(openSegment(segment));
-    slots_.addSegment(segment, size_class, false);
-    std::vector<IndexChange> changes;
-    changes.push_back({segmentKey(segment), wire::encode(SegmentRow{classData(size_class), false}), false});
-    const auto done = co_await commit(std::move(changes));
-    co_return done;
-}
-
-// When more than half of the segments are empty, one a second goes back to the file system.
-Task<> Store::giveBackSegments() {
-    constexpr std::size_t kKept = 8;
-    const std::size_t empty = slots_.emptySegments();
-    if (readOnly_ || making_.free() == 0 || empty <= kKept || empty <= slots_.segments() / 2) co_return Ok{};
-    co_await making_.acquire();
-    if (const auto segment = slots_.emptySegment()) {
-        slots_.dropSegment(*segment);
-        std::vector<IndexChange> changes;
-        changes.push_back({segmentKey(*segment), std::nullopt, false});
-        const auto done = co_await commit(std::move(changes));
-        if (done) {
-            // Nothing is under way on it: a slot is free only then.
-            files_.erase(*segment);
-            const std::string path = dir_ + "/segments/" + segmentName(*segment);
-            Result<> gone = Ok{}; // for good, before the next one goes
-            auto job = offload_.run([&] { gone = durable::remove(path); });
-            co_await job;
-            if (!gone) log::warn("segment not removed dir={} error=\"{}\"", dir_, gone.error().message());
-        }
-    }
-    making_.release();
-    co_return Ok{};
-}
-
-// --- zeros, ahead of need --------------------------------------------------------------------------------
-
-// Overwriting is twice as fast as fresh space: so while the disk is idle, free slots of classes in use are
-// written once, until enough are ready.
-Task<> Store::fill() {
-    while (!stopping_.isSet()) {
-        auto wanted = fillWanted_.wait();
-        (void)co_await wanted;
-        fillWanted_.reset();
-        if (options_.ahead == 0) continue;
-        for (u32 c = 0; c < kClasses && !stopping_.isSet(); c++) {
-            if (!slots_.everUsed(c)) continue;
-            while (!stopping_.isSet() && !readOnly_ && slots_.readyBytes(c) < std::min(options_.ahead, options_.segment)) {
-                if (busyNow()) {
-                    auto rest = stopping_.wait(ring_, 20 * kMillisecond);
-                    (void)co_await rest;
-                    continue;
-                }
-                const auto place = slots_.beginFill(c);
-                if (!place) {
-                    // A class that runs out gets a segment ahead, while a quarter of the disk is nobody's.
-                    const bool room = allocated() + options_.segment + reserve() <= options_.capacity / 4 * 3;
-                    if (!room || making_.free() == 0 || slots_.readyBytes(c) >= options_.ahead / 2) break;
-                    co_await making_.acquire();
-                    const auto made = co_await makeSegment(c);
-                    making_.release();
-                    if (!made) break;
-                    continue;
-                }
-                const auto done = co_await fillSlot(*place);
-                slots_.endFill(*place, done.has_value());
-                if (!done) break;
-                if (slots_.allWritten(place->segment)) {
-                    std::vector<IndexChange> changes;
-                    changes.push_back({segmentKey(place->segment), wire::encode(SegmentRow{classData(c), true}), false});
-                    (void)co_await commit(std::move(changes));
-                }
-            }
-        }
-    }
-    co_return Ok{};
-}
-
-Task<Result<>> Store::fillSlot(Place place) {
-    static const Buffer zeros = [] {
-        Buffer b = Buffer::allocate(kMaxPiece);
-        std::memset(b.data(), 0, b.size());
-        return b;
-    }();
-    const int fd = files_.at(place.segment)->fd;
-    const u64 begin = slots_.offsetOf(place), end = begin + slotBytes(slots_.classOfSegment(place.segment));
-    for (u64 at = begin; at < end;) {
-        auto write = ring_.write(fd, zeros.data(), std::min<u64>(end - at, zeros.size()), at);
-        CO_TRY(const int n, co_await write);
-        if (n <= 0) co_return Error(Code::NoSpace, "a short write");
-        at += static_cast<u64>(n);
-    }
-    co_return Ok{};
 }
 
 } // namespace skua::blocks

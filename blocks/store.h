@@ -18,6 +18,7 @@
 // taken: a slot that seems free may hold a block whose row was lost.
 #pragma once
 
+#include <array>
 #include <deque>
 #include <map>
 #include <memory>
@@ -40,7 +41,8 @@ struct StoreOptions {
     u32 max_open_per_owner = 256;
     u32 max_writes = 64, max_reads = 64; // pieces on their way to and from the disk
     u32 max_waiting = 4096;              // requests that wait for one of these: then Busy
-    u64 ahead = 64u << 20;               // bytes to have ready in each class in use; 0: none
+    u64 ahead = 32u << 20;               // bytes to have ready, in all classes together; 0: none
+    u64 compact_ns = 20 * kSecond;       // the shortest pause between two compactions of small blocks
     bool new_disk = true;                // its index is made if it is not there
     u64 silent_ns = kMinute;             // a disk that cannot be read for so long counts as missing
 };
@@ -98,6 +100,7 @@ public:
     std::vector<BlockId> toAsk(u64 first_after_ns, u64 again_after_ns, std::size_t limit);
 
     void fillInfo(DiskInfo& info) const;
+    // What new blocks of any size can use. A block in a slot uses storedBytes() of its length.
     u64 freeBytes() const;
     bool readOnly() const { return readOnly_; }
     // What is damaged or missing on the disk, for `skua status`; empty: nothing that is known. Then it takes no new blocks.
@@ -121,8 +124,7 @@ private:
         const u32 most;
         const u64 owner;
         std::optional<Place> place;
-        bool ready = false;   // has its room
-        bool touched = false; // something was written to the slot
+        bool ready = false; // has its room
         Buffer small;
         BlockSummer summer;
         std::vector<bool> have; // pages
@@ -164,8 +166,9 @@ private:
 
     // store.cc
     Result<> load();
-    Result<> openSegment(u32 segment);
-    Result<> openSegmentIfThere(u32 segment);
+    std::string segmentPath(u32 segment) const;
+    Result<u64> openSegment(u32 segment); // returns the space that the file occupies
+    Result<u64> openSegmentIfThere(u32 segment);
     Result<> removeUnusedSegment();
     void noteDamage(const std::string& what);
     Task<> maintain();
@@ -174,8 +177,6 @@ private:
     void becomeReadOnly(const std::string& why);
     Task<Result<>> commit(std::vector<IndexChange> changes);
     Task<> commitLoop();
-    u64 reserve() const;
-    u64 allocated() const { return slots_.segments() * options_.segment + smallBytes_; }
 
     // store_write.cc
     Task<> writeTo(WritingPtr w, Buffer data, u32 offset);
@@ -185,12 +186,23 @@ private:
     void giveBack(Writing& w);
     Error notOpen(const BlockId& id) const;
 
-    // store_segments.cc
-    Task<Result<Place>> takeSlot(u32 size_class);
-    Task<Result<Place>> makeRoom(u32 size_class);
+    // store_space.cc
+    u64 reserve() const;
+    u64 fileSystemReserve() const;
+    u64 roomWith(u64 spare) const;
+    u64 aheadBytes() const;
+    bool fitsIntoIndex(u32 length) const;
+    std::optional<Place> takeReadySlot(u32 length);
+    Task<Result<Place>> takeSlot(u32 length);
+    Task<Result<Place>> allocateSlot(u32 length, bool may_be_ready);
+    Task<Result<>> backSlot(Place place, u32 bytes);
     Task<Result<>> makeSegment(u32 size_class);
-    Task<> giveBackSegments();
+    Task<Result<>> trim(u32 segment);
+    Task<Result<>> removeSegment(u32 segment);
+    Task<> returnSpareSpace();
+    Task<> compactSmallBlocks();
     Task<> fill(); // writes zeros ahead of need
+    Task<Result<>> fillClass(u32 size_class);
     Task<Result<>> fillSlot(Place place);
     bool busyNow() const;
 
@@ -231,7 +243,8 @@ private:
 
     std::deque<Commit*> commits_;
     bool committing_ = false;
-    Semaphore writes_, reads_, making_{1};
+    Semaphore writes_, reads_;
+    Semaphore making_{1}; // held while a segment file is made, grows, is trimmed or is removed
     u32 waiting_ = 0, readsNow_ = 0;
     TaskGroup tasks_;
     Event stopping_, fillWanted_;
@@ -239,8 +252,10 @@ private:
     bool looking_ = false, mounted_ = true;
     Monotonic answered_; // when the disk itself was last read
     u64 smallBytes_ = 0, usedBytes_ = 0;
+    u64 erasedSmallBytes_ = 0;           // still in the index's files
+    std::array<u64, kClasses> demand_{}; // bytes of each class that writers have taken since the last fill
     std::set<BlockId> bad_;
-    u64 fileSystemFree_ = ~0ull;
+    u64 fileSystemFree_ = 0;
     u64 writtenBytes_ = 0, readBytes_ = 0, erased_ = 0;
     u32 errors_ = 0;
     std::string damage_, notice_;

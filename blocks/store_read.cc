@@ -275,8 +275,12 @@ Task<Result<>> Store::erase(std::vector<BlockId> ids) {
             usedBytes_ -= entry.length;
             bad_.erase(id);
             erased_++;
-            if (entry.place.segment == 0) smallBytes_ -= entry.length;
-            else releaseWhenUnread(entry.place);
+            if (entry.place.segment == 0) {
+                smallBytes_ -= smallBytesOf(entry.length);
+                erasedSmallBytes_ += smallBytesOf(entry.length);
+            } else {
+                releaseWhenUnread(entry.place);
+            }
         }
         CO_TRY_OK(done);
     }

@@ -43,12 +43,10 @@ Task<Result<bool>> Store::open(BlockId id, u32 most, u64 owner) {
     w->heard = ring_.now();
     open_[id] = w;
     owners_[owner]++;
-    // Where segments have taken all the room that small blocks could have, they go into slots too.
-    const bool small_room = allocated() + whole + reserve() <= options_.capacity && fileSystemFree_ > reserve() / 2;
-    if (whole <= kSmallBlock && small_room) {
+    if (fitsIntoIndex(whole)) {
         w->small = Buffer::allocate(whole);
     } else {
-        const auto place = co_await takeSlot(classOf(whole));
+        const auto place = co_await takeSlot(whole);
         if (!place) {
             leave(w);
             co_return place.error();
@@ -104,7 +102,6 @@ Task<Result<>> Store::piece(BlockId id, u32 offset, Buffer data, std::vector<u64
 
 // Data or sums of a block, to its slot. Counted in w->under_way before.
 Task<> Store::writeTo(WritingPtr w, Buffer data, u32 offset) {
-    w->touched = true;
     lastUse_ = ring_.now();
     if (!aligned(data)) { // from a transport that does not align: O_DIRECT needs it
         Buffer copy = Buffer::allocate(data.size());
@@ -161,9 +158,10 @@ Task<Result<Store::Stored>> Store::finish(BlockId id, u32 length, u64 sum) {
     if (done) {
         blocks_[id] = Entry{w->place.value_or(Place{}), length, sum, false};
         usedBytes_ += length;
-        if (!w->place) smallBytes_ += length;
+        if (!w->place) smallBytes_ += smallBytesOf(length);
         if (unsettled_.emplace(id, Asked{ring_.now(), false, 0, {}}).second) askQueue_.push_back(id);
         if (w->place) {
+            slots_.shrink(*w->place, storedBytes(length));
             auto sums = std::make_shared<Sums>();
             sums->all = w->summer.pageSums();
             sums->there.set();
@@ -275,9 +273,7 @@ void Store::leave(WritingPtr w) {
 
 void Store::giveBack(Writing& w) {
     if (!w.place) return;
-    // What is neither written whole nor free of writes counts as fresh: only speed hangs on it.
-    if (w.touched && w.trouble.code == Code::Ok) slots_.release(*w.place);
-    else slots_.releaseUnwritten(*w.place);
+    slots_.release(*w.place);
     w.place.reset();
 }
 

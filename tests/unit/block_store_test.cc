@@ -18,25 +18,38 @@ TEST(Slots, ClassesAreFourPerDoubling) {
     for (u32 c = kSmallClasses + 1; c < kClasses; c++) EXPECT_LE(classData(c) * 4, classData(c - 1) * 5);
 }
 
-TEST(Slots, ReadyOnesGoFirstAndNoneIsGivenTwice) {
+TEST(Slots, NoneIsGivenTwiceAndReleasedOnesAreReady) {
     Slots slots(17u << 20);
     const u32 c = classOf(1u << 20);
-    slots.addSegment(1, c, false);
-    slots.addSegment(2, c, true);
+    slots.addSegment(1, c, 0);
+    slots.addSegment(2, c, 17u << 20);
     std::set<Place> given;
-    for (u32 i = 0; i < slots.slotsOf(c) * 2; i++) {
-        const auto p = slots.allocate(c);
-        ASSERT_TRUE(p);
-        EXPECT_EQ(p->segment, i < slots.slotsOf(c) ? 2u : 1u);
-        EXPECT_TRUE(given.insert(*p).second);
-    }
-    EXPECT_FALSE(slots.allocate(c));
-    EXPECT_EQ(slots.freeBytes(), 0u);
+    for (const bool ready : {true, false})
+        while (const auto p = slots.findFree(c, ready)) {
+            EXPECT_EQ(p->segment, ready ? 2u : 1u);
+            ASSERT_TRUE(given.insert(*p).second && slots.take(*p, slotBytes(c)));
+            slots.setBacked(*p, slotBytes(c));
+        }
+    EXPECT_EQ(given.size(), slots.slotsOf(c) * 2);
     for (const auto& p : given) slots.release(p);
     EXPECT_EQ(slots.readyBytes(c), slots.slotsOf(c) * 2u * classData(c));
-    EXPECT_EQ(slots.emptySegments(), 2u);
-    slots.changeClass(1, 0);
-    EXPECT_EQ(slots.readyBytes(0), slots.slotsOf(0) * u64{classData(0)}); // its bytes were written
+    EXPECT_EQ(slots.spareBytes(), slots.occupiedBytes());
+}
+
+TEST(Slots, ATrimHidesItsSegmentAndIsNotRepeatedIfItFreesNothing) {
+    Slots slots(17u << 20);
+    slots.addSegment(1, 0, 17u << 20);
+    ASSERT_TRUE(slots.take({1, 1}, 2 * kPage));
+    const auto unused = slots.beginTrim(1);
+    ASSERT_EQ(unused.size(), 2u);
+    EXPECT_EQ(unused[0].length, slotBytes(0));
+    EXPECT_EQ(unused[1].offset, slotBytes(0) + 2 * kPage);
+    EXPECT_FALSE(slots.findFree(0, true));
+    slots.endTrim(1, false, 17u << 20);
+    EXPECT_FALSE(slots.segmentWithMostSpare());
+    EXPECT_TRUE(slots.findFree(0, true));
+    slots.release({1, 1});
+    EXPECT_EQ(slots.spareBytes(), 17u << 20) << "an empty file can be removed";
 }
 
 TEST(Store, GivesBackWhatWasWrittenInEverySize) {

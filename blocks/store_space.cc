@@ -1,0 +1,299 @@
+// The space of a disk: how much is free, and how segment files get space from the file system and return it (slots.h).
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+#include <algorithm>
+#include <cerrno>
+#include <cstring>
+#include "blocks/store.h"
+#include "core/base/durable.h"
+#include "core/base/log.h"
+
+namespace skua::blocks {
+namespace {
+
+constexpr u64 kLeastFileSystemFree = 32u << 20; // below it the index could not be written
+constexpr u64 kAheadShare = 32;                 // at most 1/32 of the capacity is prepared ahead
+constexpr u64 kSpareShare = 8;                  // an idle disk keeps spare space up to 1/8 of what its blocks use
+constexpr u64 kErasedShare = 24;                // small blocks are compacted when the erased ones exceed 1/24 of the others
+constexpr u64 kIdleCheckNs = 20 * kMillisecond;
+
+u64 minusOrZero(u64 a, u64 b) { return a - std::min(a, b); }
+
+Error fileError(const std::string& path, int error) {
+    return {fromErrno(error), fmt::format("{}: {}", path, std::strerror(error))};
+}
+
+// The following functions block.
+u64 occupiedBy(int fd) {
+    struct stat file{};
+    return ::fstat(fd, &file) == 0 ? static_cast<u64>(file.st_blocks) * S_BLKSIZE : 0;
+}
+
+u64 availableIn(const std::string& dir) {
+    struct statvfs space{};
+    return ::statvfs(dir.c_str(), &space) == 0 ? static_cast<u64>(space.f_bavail) * space.f_frsize : 0;
+}
+
+// Returns errno, or 0.
+int changeAllocation(int fd, int mode, Slots::Range range) {
+    while (::fallocate(fd, mode, static_cast<off_t>(range.offset), static_cast<off_t>(range.length)) < 0)
+        if (errno != EINTR) return errno;
+    return 0;
+}
+
+Result<> makeSparseFile(const std::string& folder, const std::string& path, u64 size) {
+    const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    if (fd < 0) return fileError(path, errno);
+    const int error = ::ftruncate(fd, static_cast<off_t>(size)) == 0 && ::fsync(fd) == 0 ? 0 : errno;
+    ::close(fd);
+    Result<> made = error == 0 ? durable::syncFolder(folder) : Result<>(fileError(path, error));
+    if (!made) ::unlink(path.c_str());
+    return made;
+}
+
+} // namespace
+
+u64 Store::reserve() const { return std::clamp<u64>(options_.capacity / 50, 16u << 20, 2ull << 30); }
+
+u64 Store::fileSystemReserve() const { return std::max(reserve(), kLeastFileSystemFree); }
+
+// How much the files could grow after `spare` bytes have been returned to the file system.
+u64 Store::roomWith(u64 spare) const {
+    const u64 occupied = slots_.occupiedBytes() + smallBytes_ + erasedSmallBytes_;
+    return std::min(minusOrZero(options_.capacity + spare, occupied + reserve()),
+                    minusOrZero(fileSystemFree_ + spare, fileSystemReserve()));
+}
+
+u64 Store::freeBytes() const { return roomWith(slots_.spareBytes()); }
+
+u64 Store::aheadBytes() const { return std::min(options_.ahead, options_.capacity / kAheadShare); }
+
+// A small block goes into a slot if the index could not be compacted with it.
+bool Store::fitsIntoIndex(u32 length) const {
+    return length <= kSmallBlock && roomWith(0) >= smallBytesOf(length) && fileSystemFree_ > smallBytes_ + fileSystemReserve();
+}
+
+bool Store::busyNow() const {
+    constexpr u64 kQuiet = 50 * kMillisecond;
+    return writes_.free() < options_.max_writes || readsNow_ > 0 || ring_.now().value < lastUse_.value + kQuiet;
+}
+
+// --- taking space ----------------------------------------------------------------------------------------
+
+std::optional<Place> Store::takeReadySlot(u32 length) {
+    const auto place = slots_.findFree(classOf(length), true);
+    if (!place || slots_.backedBytes(*place) < storedBytes(length)) return std::nullopt;
+    CHECK(slots_.take(*place, storedBytes(length)));
+    return place;
+}
+
+Task<Result<Place>> Store::takeSlot(u32 length) {
+    lastUse_ = ring_.now();
+    demand_[classOf(length)] += length;
+    fillWanted_.set();
+    if (const auto place = takeReadySlot(length)) co_return *place;
+    co_await making_.acquire();
+    auto place = co_await allocateSlot(length, true);
+    making_.release();
+    co_return place;
+}
+
+// Takes a slot and gets disk space for it, from other slots if necessary. The caller holds making_.
+Task<Result<Place>> Store::allocateSlot(u32 length, bool may_be_ready) {
+    const u32 size_class = classOf(length), bytes = storedBytes(length);
+    while (roomWith(0) < bytes) {
+        const auto segment = slots_.segmentWithMostSpare();
+        if (!segment || freeBytes() < bytes) co_return Error(Code::NoSpace, fmt::format("{} is full", dir_));
+        CO_TRY_OK(co_await trim(*segment));
+    }
+    for (;;) {
+        auto place = slots_.findFree(size_class, may_be_ready);
+        if (!place) place = slots_.findFree(size_class, false);
+        if (!place) {
+            CO_TRY_OK(co_await makeSegment(size_class));
+            continue;
+        }
+        CHECK(slots_.take(*place, bytes));
+        CO_TRY_OK(co_await backSlot(*place, bytes));
+        co_return *place;
+    }
+}
+
+// Reserves disk space for a slot that was just taken, or releases the slot.
+Task<Result<>> Store::backSlot(Place place, u32 bytes) {
+    const int fd = files_.at(place.segment)->fd;
+    const Slots::Range range{slots_.offsetOf(place), bytes};
+    const u64 needed = bytes + kLeastFileSystemFree / 2;
+    int error = 0;
+    u64 occupied = 0, available = 0;
+    auto job = offload_.run([&] {
+        // Others may have filled the file system since the last look, and the index must keep some room.
+        error = availableIn(dir_) < needed ? ENOSPC : changeAllocation(fd, 0, range);
+        occupied = occupiedBy(fd);
+        available = availableIn(dir_);
+    });
+    co_await job;
+    // A file system that cannot reserve space reports a full disk when the block is written.
+    const bool usable = error == 0 || error == EOPNOTSUPP;
+    if (usable) slots_.setBacked(place, bytes);
+    else slots_.release(place);
+    slots_.setOccupied(place.segment, occupied);
+    fileSystemFree_ = available;
+    if (usable) co_return Ok{};
+    const Error failure = fileError(segmentPath(place.segment), error);
+    if (error != ENOSPC && error != EDQUOT) noteTrouble("allocation failed", failure);
+    co_return failure;
+}
+
+// The file is durable before its row is, and its row before any row of a block in it.
+Task<Result<>> Store::makeSegment(u32 size_class) {
+    if (readOnly_) co_return Error(Code::ReadOnly, fmt::format("{} takes no new blocks", dir_));
+    const u32 segment = ++lastSegment_;
+    Result<> made = Ok{};
+    auto job = offload_.run([&] { made = makeSparseFile(dir_ + "/segments", segmentPath(segment), options_.segment); });
+    co_await job;
+    CO_TRY_OK(made);
+    CO_TRY(const u64 occupied, openSegment(segment));
+    slots_.addSegment(segment, size_class, occupied);
+    std::vector<IndexChange> changes;
+    changes.push_back({segmentKey(segment), wire::encode(SegmentRow{classData(size_class), false}), false});
+    co_return co_await commit(std::move(changes));
+}
+
+// --- returning space -------------------------------------------------------------------------------------
+
+// The holes need no sync: a slot is free only after its erasure is durable. The caller holds making_.
+Task<Result<>> Store::trim(u32 segment) {
+    // After a failure of the index, a slot that seems free may hold a block.
+    if (readOnly_) co_return Error(Code::ReadOnly, fmt::format("{} takes no new blocks", dir_));
+    if (slots_.isEmpty(segment)) co_return co_await removeSegment(segment);
+    const int fd = files_.at(segment)->fd;
+    const std::vector<Slots::Range> unused = slots_.beginTrim(segment);
+    int error = 0;
+    u64 occupied = 0, available = 0;
+    auto job = offload_.run([&] {
+        for (const Slots::Range& range : unused)
+            if (error == 0) error = changeAllocation(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, range);
+        occupied = occupiedBy(fd);
+        available = availableIn(dir_);
+    });
+    co_await job;
+    slots_.endTrim(segment, error != EOPNOTSUPP, occupied);
+    fileSystemFree_ = available;
+    static log::OncePerSecond often;
+    if (error != 0 && often.allow())
+        log::warn("cannot punch holes file={} error=\"{}\"{}", segmentPath(segment), std::strerror(error), often.skipped());
+    co_return Ok{};
+}
+
+Task<Result<>> Store::removeSegment(u32 segment) {
+    slots_.dropSegment(segment);
+    std::vector<IndexChange> changes;
+    changes.push_back({segmentKey(segment), std::nullopt, false});
+    CO_TRY_OK(co_await commit(std::move(changes)));
+    files_.erase(segment); // nothing is under way on it, because all its slots are free
+    Result<> gone = Ok{};
+    u64 available = 0;
+    auto job = offload_.run([&] {
+        gone = durable::remove(segmentPath(segment)); // so a crash leaves at most one file without a row
+        available = availableIn(dir_);
+    });
+    co_await job;
+    fileSystemFree_ = available;
+    if (!gone) log::warn("segment not removed dir={} error=\"{}\"", dir_, gone.error().message());
+    co_return Ok{};
+}
+
+// Other disks and programs may share the file system, so a disk does not keep much more than it uses.
+Task<> Store::returnSpareSpace() {
+    for (bool trimmed = false;;) {
+        auto rest = stopping_.wait(ring_, trimmed && !busyNow() ? kIdleCheckNs : kSecond);
+        (void)co_await rest;
+        if (stopping_.isSet()) co_return Ok{};
+        trimmed = false;
+        // With a notice, the index may be an older copy that does not know all blocks.
+        if (!notice_.empty() || slots_.spareBytes() <= aheadBytes() + usedBytes_ / kSpareShare) continue;
+        co_await making_.acquire();
+        if (const auto segment = slots_.segmentWithMostSpare()) {
+            const auto done = co_await trim(*segment);
+            trimmed = done.has_value();
+        }
+        making_.release();
+    }
+}
+
+// RocksDB would drop erased blocks only when new writes cause a compaction.
+Task<> Store::compactSmallBlocks() {
+    constexpr u64 kPauseTimes = 10; // compactions take at most a tenth of the disk's time
+    for (u64 took = 0;;) {
+        auto rest = stopping_.wait(ring_, std::max(options_.compact_ns, kPauseTimes * std::exchange(took, 0)));
+        (void)co_await rest;
+        if (stopping_.isSet()) co_return Ok{};
+        const u64 erased = erasedSmallBytes_, began = ring_.now().value;
+        if (readOnly_ || erased <= smallBytes_ / kErasedShare || fileSystemFree_ < smallBytes_ + kLeastFileSystemFree / 2)
+            continue;
+        Result<> done = Ok{};
+        auto job = offload_.run([&] { done = index_->compactSmall(); });
+        co_await job;
+        took = ring_.now().value - began;
+        if (done) erasedSmallBytes_ -= erased;
+        else if (!stopping_.isSet()) log::warn("small blocks not compacted dir={} error=\"{}\"", dir_, done.error().message());
+    }
+}
+
+// --- zeros, ahead of need --------------------------------------------------------------------------------
+
+// Overwriting is twice as fast as writing fresh space. So an idle disk prepares as many slots as its last writers took.
+Task<> Store::fill() {
+    while (!stopping_.isSet()) {
+        auto wanted = fillWanted_.wait();
+        (void)co_await wanted;
+        fillWanted_.reset();
+        for (u32 c = 0; c < kClasses; c++) {
+            (void)co_await fillClass(c); // a failure only costs speed
+            demand_[c] = 0;
+        }
+    }
+    co_return Ok{};
+}
+
+Task<Result<>> Store::fillClass(u32 size_class) {
+    while (!stopping_.isSet() && !readOnly_ && slots_.readyBytes(size_class) < demand_[size_class] &&
+           slots_.spareBytes() + slotBytes(size_class) <= aheadBytes() && roomWith(0) > 2 * aheadBytes()) {
+        if (busyNow()) {
+            auto rest = stopping_.wait(ring_, kIdleCheckNs);
+            (void)co_await rest;
+            continue;
+        }
+        co_await making_.acquire();
+        const auto place = co_await allocateSlot(classData(size_class), false);
+        making_.release();
+        CO_TRY_OK(place);
+        const auto done = co_await fillSlot(*place);
+        slots_.release(*place);
+        CO_TRY_OK(done);
+    }
+    co_return Ok{};
+}
+
+Task<Result<>> Store::fillSlot(Place place) {
+    static const Buffer zeros = [] {
+        Buffer b = Buffer::allocate(kMaxPiece);
+        std::memset(b.data(), 0, b.size());
+        return b;
+    }();
+    const int fd = files_.at(place.segment)->fd;
+    const u64 begin = slots_.offsetOf(place), end = begin + slotBytes(slots_.classOfSegment(place.segment));
+    for (u64 at = begin; at < end;) {
+        auto write = ring_.write(fd, zeros.data(), std::min<u64>(end - at, zeros.size()), at);
+        CO_TRY(const int n, co_await write);
+        if (n <= 0) co_return Error(Code::NoSpace, "a short write");
+        at += static_cast<u64>(n);
+    }
+    co_return Ok{};
+}
+
+} // namespace skua::blocks
