@@ -195,13 +195,11 @@ int format(const std::string& config_path, const std::string& cluster, const std
     return 0;
 }
 
-int bench(const std::string& path, u64 mib, bool json) {
-    auto ring = Ring::makeOrExit({.entries = 64});
-    const auto f = measureDisk(*ring, path, mib << 20, kSecond);
-    if (!f) return fail(f.error());
-    const char* text = json ? "{\"write_mb_s\": %.1f, \"read_mb_s\": %.1f, \"syncs_per_s\": %.0f, \"direct\": %s}\n"
-                            : "write %.1f MB/s, read %.1f MB/s, %.0f small durable writes/s, O_DIRECT %s\n";
-    std::printf(text, f->write_mb_s, f->read_mb_s, f->syncs_per_s, f->direct ? "true" : "false");
+int bench(const DiskBenchOptions& options, bool json) {
+    auto ring = Ring::makeOrExit();
+    auto figures = measureDisk(*ring, options);
+    if (!figures) return fail(figures.error());
+    printDiskFigures(*figures, json);
     return 0;
 }
 
@@ -246,16 +244,17 @@ int start(int argc, char** argv) {
     look.flag("--json", json, "Print JSON");
 
     Flags& measure = flags.command("bench", "Measures the disk under PATH");
-    std::string path;
-    u64 mib = 512;
-    measure.positional("PATH", path, "A folder");
-    measure.option("--mib", mib, "Size of the file, MiB");
+    DiskBenchOptions b;
+    measure.positional("PATH", b.path, "A folder");
+    measure.option("--mib", b.mib, "Size of the file, MiB");
+    measure.option("--depth", b.depth, "Number of small requests at the same time");
+    measure.option("--seconds", b.seconds, "Duration of each workload");
     measure.flag("--json", json, "Print JSON");
 
     flags.parse(argc, argv);
     if (make.chosen()) return format(config, cluster, capacity, dirs);
     if (look.chosen()) return inspect(dir, list, check, json);
-    if (measure.chosen()) return bench(path, mib, json);
+    if (measure.chosen()) return bench(b, json);
     return run(r);
 }
 

@@ -5,13 +5,10 @@
 #include <string>
 #include <vector>
 #include "client/cli/command.h"
+#include "core/base/measured.h"
 
 namespace skua::cli {
 
-struct Latencies {
-    std::vector<u64> ns;
-    double percentile(double p); // microseconds
-};
 // A directory ".bench-XXXX" in `parent`; the caller removes it.
 Task<Result<std::string>> makeBenchDir(FileSystem& fs, std::string parent = "/");
 

@@ -48,7 +48,7 @@ def seconds(f):
 
 
 def raw_disk(path):
-    return json.loads(run(os.path.join(BUILD, "skua-blocks"), "bench", path, "--json", timeout=300).stdout)
+    return json.loads(run(os.path.join(BUILD, "skua-blocks"), "bench", path, "--depth", "1", "--json", timeout=300).stdout)
 
 
 def processor_time():

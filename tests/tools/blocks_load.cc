@@ -230,7 +230,7 @@ int main(int argc, char** argv) {
     DiskFigures raw;
     {
         auto ring = Ring::makeOrExit({.entries = 64});
-        auto measured = measureDisk(*ring, dir, 1u << 30, kSecond / 2);
+        auto measured = measureDisk(*ring, {.path = dir, .mib = 1024, .depth = 1});
         CHECK(measured);
         raw = *measured;
     }
