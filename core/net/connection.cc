@@ -6,6 +6,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 #include <algorithm>
+#include "core/net/lend.h"
 
 namespace skua::net {
 
@@ -13,13 +14,14 @@ namespace {
 constexpr std::size_t kStagedBody = 4096;    // larger bodies are not copied together
 constexpr std::size_t kVectorsPerCall = 512; // of IOV_MAX
 constexpr std::size_t kKeepStaged = 256u << 10;
+constexpr std::size_t kCopiedPayload = 64u << 10; // lending so few bytes is not worth its system calls
 constexpr u8 kZeros[kFrameAlign] = {};
 } // namespace
 
 void tuneSocket(int fd, bool loopback) {
     auto set = [fd](int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof value); };
     set(IPPROTO_TCP, TCP_NODELAY, 1);
-    set(IPPROTO_TCP, TCP_NOTSENT_LOWAT, 128 << 10);
+    if (!loopback) set(IPPROTO_TCP, TCP_NOTSENT_LOWAT, 128 << 10); // on loopback it would cut lent payloads short
     set(SOL_SOCKET, SO_KEEPALIVE, 1);
     set(IPPROTO_TCP, TCP_KEEPIDLE, 10);
     set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
@@ -141,7 +143,9 @@ u64 Connection::send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer p
     }
     filling_.stage(kZeros, padded(body_size) - body_size);
     if (!payload.empty()) {
-        filling_.refer(payload.data(), payload.size());
+        // Without a call there is no answer, so the payload must not be lent.
+        if (call == kNoCall) filling_.stage(payload.data(), payload.size());
+        else filling_.refer(payload.data(), payload.size());
         filling_.stage(kZeros, padded(payload.size()) - payload.size());
         filling_.payloads.push_back(std::move(payload));
     }
@@ -168,11 +172,28 @@ void Connection::prepare() {
     sendRest();
 }
 
+// A caller lends large payloads to a local server, and Pool::call() keeps them until the answer. A server (it has all_) copies
+// its payloads, because it does not learn when a reply has been read.
 void Connection::sendRest() {
-    header_.msg_iov = &vectors_[firstVector_];
-    header_.msg_iovlen = std::min(vectors_.size() - firstVector_, kVectorsPerCall);
+    const bool lending = !all_ && !leaving_.payloads.empty() && leaving_.bytes > kCopiedPayload && isLoopback(fd_);
+    const auto toLend = [&](std::size_t i) {
+        return lending && i < vectors_.size() && vectors_[i].iov_len > kCopiedPayload &&
+               std::ranges::any_of(leaving_.payloads, [&](const Buffer& b) { return b.data() == leaving_.pieces[i].at; });
+    };
+    const iovec first = vectors_[firstVector_];
+    if (toLend(firstVector_))
+        if (const std::size_t n = lendToLocalPeer(fd_, {static_cast<u8*>(first.iov_base), first.iov_len}))
+            return complete(static_cast<int>(n));
     io_uring_sqe* e = ring_.entry();
-    io_uring_prep_sendmsg(e, fd_, &header_, MSG_NOSIGNAL | MSG_WAITALL);
+    if (toLend(firstVector_)) { // the socket is full or broken: a short copy waits for it, or gets the error
+        io_uring_prep_send(e, fd_, first.iov_base, kCopiedPayload, MSG_NOSIGNAL | MSG_WAITALL);
+    } else {
+        std::size_t end = firstVector_;
+        while (end < std::min(vectors_.size(), firstVector_ + kVectorsPerCall) && !toLend(end)) end++;
+        header_.msg_iov = &vectors_[firstVector_];
+        header_.msg_iovlen = end - firstVector_;
+        io_uring_prep_sendmsg(e, fd_, &header_, MSG_NOSIGNAL | MSG_WAITALL | (toLend(end) ? MSG_MORE : 0));
+    }
     io_uring_sqe_set_data(e, static_cast<Completion*>(this));
 }
 

@@ -19,7 +19,8 @@ struct Wire {
     u64 header_sum;
 };
 static_assert(sizeof(Wire) == kFrameHeader);
-constexpr u32 kMagic = 0x31464B53; // "SKF1"
+constexpr std::size_t kHeadOfLargeFrame = 4096; // enough for a header and the page sums of a piece
+constexpr u32 kMagic = 0x31464B53;              // "SKF1"
 
 } // namespace
 
@@ -60,7 +61,11 @@ FrameParser::FrameParser() : buffer_(Buffer::allocate(kBuffer)) {}
 
 std::span<u8> FrameParser::room() {
     switch (state_) {
-        case State::kFrames: return {buffer_.data() + end_, kBuffer - end_};
+        case State::kFrames: {
+            // A large payload is usually followed by another, and the part of it that lands in this buffer is copied twice.
+            const std::size_t most = header_.payload >= kBuffer ? kHeadOfLargeFrame : kBuffer;
+            return {buffer_.data() + end_, std::min(most, kBuffer - end_)};
+        }
         case State::kBody: return {reinterpret_cast<u8*>(message_.body.data()) + filled_, message_.body.size() - filled_};
         case State::kPayload: {
             // First up to the next multiple of 64: the kernel copies ten times slower to anywhere else.
