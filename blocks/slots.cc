@@ -93,10 +93,24 @@ std::optional<Place> Slots::findFree(u32 size_class, bool ready) const {
     return Place{*candidates.begin(), static_cast<u32>(found - slots.begin())};
 }
 
+std::optional<Place> Slots::findLarger(u32 size_class) const {
+    for (u32 c = size_class + 1; c < kClasses && classData(c) < 2 * classData(size_class); c++)
+        for (const bool ready : {true, false})
+            if (const auto place = findFree(c, ready)) return place;
+    return std::nullopt;
+}
+
+u32 Slots::freshBehind(Place p, u64 most) const {
+    const std::vector<Slot>& slots = segments_.at(p.segment).slots;
+    u32 count = 0;
+    for (u32 i = p.slot + 1; count < most && i < slots.size() && slots[i].used == 0 && slots[i].backed == 0; i++) count++;
+    return count;
+}
+
 void Slots::setBacked(Place p, u32 bytes) {
-    Slot& slot = segments_.at(p.segment).slots.at(p.slot);
-    CHECK(slot.used > 0); // so the counts of free slots do not change
-    slot.backed = std::max(slot.backed, bytes);
+    Segment& s = forget(p.segment);
+    s.set(p.slot, {s.slots.at(p.slot).used, std::max(backedBytes(p), bytes)});
+    remember(p.segment);
 }
 
 bool Slots::take(Place p, u32 bytes) {

@@ -49,6 +49,10 @@ public:
 
     // A free slot of the class that is ready, or one that is not.
     std::optional<Place> findFree(u32 size_class, bool ready) const;
+    // A free slot of a class that is less than twice as large.
+    std::optional<Place> findLarger(u32 size_class) const;
+    // How many slots directly behind this one are free and not ready.
+    u32 freshBehind(Place place, u64 most) const;
     // So many bytes at the start of the slot are known to have disk space.
     u32 backedBytes(Place place) const { return segments_.at(place.segment).slots.at(place.slot).backed; }
     void setBacked(Place place, u32 bytes);
@@ -69,6 +73,7 @@ public:
     u64 offsetOf(Place place) const;
     u32 classOfSegment(u32 segment) const;
     u64 readyBytes(u32 size_class) const; // data that fits into ready slots
+    u64 apparentBytes() const { return segments_.size() * segmentBytes_; }
     u64 occupiedBytes() const { return occupied_; }
     u64 spareBytes() const { return spare_; }
 

@@ -42,6 +42,7 @@ struct StoreOptions {
     u32 max_writes = 64, max_reads = 64; // pieces on their way to and from the disk
     u32 max_waiting = 4096;              // requests that wait for one of these: then Busy
     u64 ahead = 32u << 20;               // bytes to have ready, in all classes together; 0: none
+    u64 quiet_ns = kSecond;              // a disk is idle after so long without a request
     u64 compact_ns = 20 * kSecond;       // the shortest pause between two compactions of small blocks
     bool new_disk = true;                // its index is made if it is not there
     u64 silent_ns = kMinute;             // a disk that cannot be read for so long counts as missing
@@ -191,17 +192,20 @@ private:
     u64 fileSystemReserve() const;
     u64 roomWith(u64 spare) const;
     u64 aheadBytes() const;
+    u64 mostSpare() const;
+    u32 slotsToAllocateBehind(Place place) const;
     bool fitsIntoIndex(u32 length) const;
     std::optional<Place> takeReadySlot(u32 length);
     Task<Result<Place>> takeSlot(u32 length);
-    Task<Result<Place>> allocateSlot(u32 length, bool may_be_ready);
-    Task<Result<>> backSlot(Place place, u32 bytes);
+    Task<Result<Place>> allocateSlot(u32 length, bool for_block);
+    Task<Result<>> backSlot(Place place, u32 bytes, u32 more_slots);
     Task<Result<>> makeSegment(u32 size_class);
     Task<Result<>> trim(u32 segment);
     Task<Result<>> removeSegment(u32 segment);
     Task<> returnSpareSpace();
     Task<> compactSmallBlocks();
     Task<> fill(); // writes zeros ahead of need
+    Task<> waitUntilIdle();
     Task<Result<>> fillClass(u32 size_class);
     Task<Result<>> fillSlot(Place place);
     bool busyNow() const;

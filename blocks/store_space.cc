@@ -16,7 +16,7 @@ namespace {
 
 constexpr u64 kLeastFileSystemFree = 32u << 20; // below it the index could not be written
 constexpr u64 kAheadShare = 32;                 // at most 1/32 of the capacity is prepared ahead
-constexpr u64 kSpareShare = 8;                  // an idle disk keeps spare space up to 1/8 of what its blocks use
+constexpr u64 kSpareShare = 16;                 // an idle disk keeps spare space up to 1/16 of what its blocks use
 constexpr u64 kErasedShare = 24;                // small blocks are compacted when the erased ones exceed 1/24 of the others
 constexpr u64 kIdleCheckNs = 20 * kMillisecond;
 
@@ -71,14 +71,16 @@ u64 Store::freeBytes() const { return roomWith(slots_.spareBytes()); }
 
 u64 Store::aheadBytes() const { return std::min(options_.ahead, options_.capacity / kAheadShare); }
 
+u64 Store::mostSpare() const { return std::max(aheadBytes(), usedBytes_ / kSpareShare); }
+
 // A small block goes into a slot if the index could not be compacted with it.
 bool Store::fitsIntoIndex(u32 length) const {
     return length <= kSmallBlock && roomWith(0) >= smallBytesOf(length) && fileSystemFree_ > smallBytes_ + fileSystemReserve();
 }
 
 bool Store::busyNow() const {
-    constexpr u64 kQuiet = 50 * kMillisecond;
-    return writes_.free() < options_.max_writes || readsNow_ > 0 || ring_.now().value < lastUse_.value + kQuiet;
+    // A writer pauses while it waits for syncs, also on other disks. Zeros written then would slow it down.
+    return !open_.empty() || readsNow_ > 0 || ring_.now().value < lastUse_.value + options_.quiet_ns;
 }
 
 // --- taking space ----------------------------------------------------------------------------------------
@@ -102,7 +104,7 @@ Task<Result<Place>> Store::takeSlot(u32 length) {
 }
 
 // Takes a slot and gets disk space for it, from other slots if necessary. The caller holds making_.
-Task<Result<Place>> Store::allocateSlot(u32 length, bool may_be_ready) {
+Task<Result<Place>> Store::allocateSlot(u32 length, bool for_block) {
     const u32 size_class = classOf(length), bytes = storedBytes(length);
     while (roomWith(0) < bytes) {
         const auto segment = slots_.segmentWithMostSpare();
@@ -110,23 +112,38 @@ Task<Result<Place>> Store::allocateSlot(u32 length, bool may_be_ready) {
         CO_TRY_OK(co_await trim(*segment));
     }
     for (;;) {
-        auto place = slots_.findFree(size_class, may_be_ready);
+        auto place = slots_.findFree(size_class, for_block);
         if (!place) place = slots_.findFree(size_class, false);
+        // Releases up to format 4 count whole segments, so with too many of them a disk would seem full after a downgrade.
+        if (!place && slots_.apparentBytes() > options_.capacity / 2) {
+            if (!for_block) co_return Error(Code::NoSpace, "no segment is made ahead of need");
+            place = slots_.findLarger(size_class);
+        }
         if (!place) {
             CO_TRY_OK(co_await makeSegment(size_class));
             continue;
         }
         CHECK(slots_.take(*place, bytes));
-        CO_TRY_OK(co_await backSlot(*place, bytes));
+        const u32 more_slots = for_block ? slotsToAllocateBehind(*place) : 0;
+        CO_TRY_OK(co_await backSlot(*place, bytes, more_slots));
         co_return *place;
     }
 }
 
-// Reserves disk space for a slot that was just taken, or releases the slot.
-Task<Result<>> Store::backSlot(Place place, u32 bytes) {
+// fallocate() waits for all writes to the file, so a class that is in demand gets several slots at once.
+u32 Store::slotsToAllocateBehind(Place place) const {
+    const u32 size_class = slots_.classOfSegment(place.segment);
+    const u64 bytes = std::min(
+        {demand_[size_class], aheadBytes(), roomWith(0) / 4, minusOrZero(mostSpare() + aheadBytes(), slots_.spareBytes())});
+    return slots_.freshBehind(place, bytes / slotBytes(size_class));
+}
+
+// Reserves disk space for a slot that was just taken and for `more_slots` behind it. A failure releases the slot.
+Task<Result<>> Store::backSlot(Place place, u32 bytes, u32 more_slots) {
+    if (more_slots > 0) bytes = slotBytes(slots_.classOfSegment(place.segment));
     const int fd = files_.at(place.segment)->fd;
-    const Slots::Range range{slots_.offsetOf(place), bytes};
-    const u64 needed = bytes + kLeastFileSystemFree / 2;
+    const Slots::Range range{slots_.offsetOf(place), u64{bytes} * (1 + more_slots)};
+    const u64 needed = range.length + kLeastFileSystemFree / 2;
     int error = 0;
     u64 occupied = 0, available = 0;
     auto job = offload_.run([&] {
@@ -138,8 +155,8 @@ Task<Result<>> Store::backSlot(Place place, u32 bytes) {
     co_await job;
     // A file system that cannot reserve space reports a full disk when the block is written.
     const bool usable = error == 0 || error == EOPNOTSUPP;
-    if (usable) slots_.setBacked(place, bytes);
-    else slots_.release(place);
+    for (u32 i = 0; usable && i <= more_slots; i++) slots_.setBacked({place.segment, place.slot + i}, bytes);
+    if (!usable) slots_.release(place);
     slots_.setOccupied(place.segment, occupied);
     fileSystemFree_ = available;
     if (usable) co_return Ok{};
@@ -215,7 +232,7 @@ Task<> Store::returnSpareSpace() {
         if (stopping_.isSet()) co_return Ok{};
         trimmed = false;
         // With a notice, the index may be an older copy that does not know all blocks.
-        if (!notice_.empty() || slots_.spareBytes() <= aheadBytes() + usedBytes_ / kSpareShare) continue;
+        if (!notice_.empty() || slots_.spareBytes() <= mostSpare()) continue;
         co_await making_.acquire();
         if (const auto segment = slots_.segmentWithMostSpare()) {
             const auto done = co_await trim(*segment);
@@ -251,6 +268,7 @@ Task<> Store::fill() {
     while (!stopping_.isSet()) {
         auto wanted = fillWanted_.wait();
         (void)co_await wanted;
+        co_await waitUntilIdle();
         fillWanted_.reset();
         for (u32 c = 0; c < kClasses; c++) {
             (void)co_await fillClass(c); // a failure only costs speed
@@ -260,12 +278,19 @@ Task<> Store::fill() {
     co_return Ok{};
 }
 
+Task<> Store::waitUntilIdle() {
+    while (busyNow() && !stopping_.isSet()) {
+        auto rest = stopping_.wait(ring_, kIdleCheckNs);
+        (void)co_await rest;
+    }
+    co_return Ok{};
+}
+
 Task<Result<>> Store::fillClass(u32 size_class) {
     while (!stopping_.isSet() && !readOnly_ && slots_.readyBytes(size_class) < demand_[size_class] &&
            slots_.spareBytes() + slotBytes(size_class) <= aheadBytes() && roomWith(0) > 2 * aheadBytes()) {
         if (busyNow()) {
-            auto rest = stopping_.wait(ring_, kIdleCheckNs);
-            (void)co_await rest;
+            co_await waitUntilIdle();
             continue;
         }
         co_await making_.acquire();
@@ -281,7 +306,7 @@ Task<Result<>> Store::fillClass(u32 size_class) {
 
 Task<Result<>> Store::fillSlot(Place place) {
     static const Buffer zeros = [] {
-        Buffer b = Buffer::allocate(kMaxPiece);
+        Buffer b = BufferPool(kMaxPiece, 1).take();
         std::memset(b.data(), 0, b.size());
         return b;
     }();

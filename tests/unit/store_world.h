@@ -55,6 +55,7 @@ struct World {
         o.capacity = capacity;
         o.segment = segmentBytesFor(capacity);
         o.ahead = ahead;
+        o.quiet_ns = 50 * kMillisecond;
         o.compact_ns = 100 * kMillisecond;
         o.new_disk = !std::filesystem::exists(dir + "/index");
         store = std::make_unique<Store>(*ring, dir, o, pieces);
