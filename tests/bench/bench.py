@@ -5,24 +5,21 @@ Ours and the baseline alternate five times; medians and spread are printed and w
 [{name, value, unit, bound, holds}]. Runs alone (a lock), in a scratch directory. --record writes docs/benchmarks.md's
 table anew; nothing else touches docs/. --quick: one round of small sizes, to see that it works.
 """
-import argparse, calendar, fcntl, json, os, re, resource, shutil, statistics, subprocess, sys, tempfile, time
+import argparse, calendar, fcntl, json, os, re, resource, statistics, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["cp", "mount", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "sim"]
+PARTS = ["large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
-import repair, small_files
+import large_files, repair, small_files
 from harness import BUILD, Cluster, ROOT, can_mount, run, wait_for
 
 ROUNDS = 1 if args.quick else 5
-# What is removed gives its space back after half an hour only: all rounds must fit at once.
-free_gib = shutil.disk_usage(tempfile.gettempdir()).free >> 30
-MIB = 256 if args.quick else 2048 if free_gib > 56 else 1024
 BIG_MIB = 512 if args.quick else 8192
 only = set(args.only.split(",")) if args.only else set(PARTS)
 results = []
@@ -57,15 +54,6 @@ def processor_time():
     return sum(ticks), ticks[7]
 
 
-def drop_caches():
-    os.sync()
-    try:
-        with open("/proc/sys/vm/drop_caches", "w") as f:
-            f.write("3")
-    except OSError:
-        pass
-
-
 def resident_mib(cluster):
     total = 0
     run_dir = os.path.join(cluster.dir, "run")
@@ -77,48 +65,6 @@ def resident_mib(cluster):
             except (OSError, TypeError, ValueError):
                 pass
     return total / 1024
-
-
-def bench_copies(c):
-    source = os.path.join(c.scratch, "source")
-    with open(source, "wb") as f:
-        for _ in range(MIB // 64):
-            f.write(os.urandom(64 << 20))
-    raw_w, raw_r, w, r, mw, mr = [], [], [], [], [], []
-    mnt = c.mount() if "mount" in only and can_mount() else None
-    for i in range(ROUNDS):
-        raw = raw_disk(c.scratch)
-        raw_w.append(raw["write_mb_s"])
-        raw_r.append(raw["read_mb_s"])
-        with open(source, "rb") as f:          # in the page cache
-            while f.read(8 << 20):
-                pass
-        mb = MIB * 1.048576
-        w.append(mb / seconds(lambda: c.skua("cp", source, f"skua:/in-{i}", timeout=600)))
-        drop_caches()
-        r.append(mb / seconds(lambda: c.skua("cp", f"skua:/in-{i}", "/dev/null", timeout=600)))
-        if mnt:
-            with open(source, "rb") as f:
-                while f.read(8 << 20):
-                    pass
-            mw.append(mb / seconds(lambda: run("dd", f"if={source}", f"of={mnt}/by-mount-{i}", "bs=1M", "conv=fsync", "status=none", timeout=600)))
-            drop_caches()
-            mr.append(mb / seconds(lambda: run("dd", f"if={mnt}/by-mount-{i}", "of=/dev/null", "bs=1M", "status=none", timeout=600)))
-            os.unlink(f"{mnt}/by-mount-{i}")
-        c.skua("rm", f"/in-{i}")
-    os.unlink(source)
-    ratio = median(w) / (median(raw_w) * 4 / 6)
-    record("skua cp into SkuaFS / 4/6 of raw writing", ratio, "x", ">= 0.45", ratio >= 0.45,
-           f"{median(w):.0f} MB/s ({spread(w)}), raw {median(raw_w):.0f} ({spread(raw_w)})")
-    ratio = median(r) / median(raw_r)
-    record("skua cp out of SkuaFS, cold / raw reading", ratio, "x", ">= 0.6", ratio >= 0.6,
-           f"{median(r):.0f} MB/s ({spread(r)}), raw {median(raw_r):.0f} ({spread(raw_r)})")
-    if mnt:
-        ratio = median(mw) / median(w)
-        record("writing on the mount / skua cp into SkuaFS", ratio, "x", ">= 0.7", ratio >= 0.7, f"{median(mw):.0f} MB/s ({spread(mw)})")
-        ratio = median(mr) / median(r)
-        record("reading on the mount, cold / skua cp out of SkuaFS", ratio, "x", ">= 0.7", ratio >= 0.7, f"{median(mr):.0f} MB/s ({spread(mr)})")
-        c.unmount()
 
 
 def bench_meta(c):
@@ -331,10 +277,16 @@ def main():
     print("waiting for the bench lock...", flush=True)
     fcntl.flock(lock, fcntl.LOCK_EX)
     all_before, stolen_before = processor_time()
-    for wanted, bench in (({"cp", "mount"}, bench_copies), ({"meta"}, bench_meta), ({"memory"}, bench_memory)):
+    for wanted, bench in (({"meta"}, bench_meta), ({"memory"}, bench_memory)):
         if only & wanted:
             with Cluster(disks=8, shards=8) as c:
                 bench(c)
+    if only & {"large", "cp", "mount"}:
+        large_files.bench_large(record, raw_disk, args.quick)
+    if "random" in only:
+        large_files.bench_random(record, args.quick)
+    if "space" in only:
+        large_files.bench_space(record)
     if "up" in only:
         bench_up()
     if "replicas" in only:
