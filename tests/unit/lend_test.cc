@@ -7,21 +7,20 @@ namespace skua::net {
 namespace {
 
 // The call has the only reference to its payload, which is overwritten as soon as it is released.
-Task<> echoOnce(Pool& pool, Address to, BufferPool& buffers, char letter, u32& finished) {
+Task<> echoOnce(Pool& pool, Address to, BufferPool& buffers, char letter) {
     Message request{Kind::kBlocks, "echo", buffers.take()};
     std::ranges::fill(request.payload.span(), letter);
     const auto reply = co_await pool.call(to, std::move(request), kMinute);
     EXPECT_TRUE(reply && reply->payload.view() == std::string(buffers.bufferSize(), letter)) << letter;
-    finished++;
     co_return Ok{};
 }
 
 TEST_F(Net, KeepsLentPayloadsUntilTheyAreAnswered) {
     constexpr u32 kCalls = 16; // together more than a socket takes
     BufferPool buffers(1u << 20, kCalls);
-    u32 finished = 0;
-    for (u32 i = 0; i < kCalls; i++) ring->spawn(echoOnce(pool, server.address(), buffers, static_cast<char>('a' + i), finished));
-    while (finished < kCalls) {
+    TaskGroup calls;
+    for (u32 i = 0; i < kCalls; i++) calls.spawn(echoOnce(pool, server.address(), buffers, static_cast<char>('a' + i)));
+    while (calls.running() > 0) {
         runBlocking(*ring, sleepFor(*ring, 10 * kMicrosecond));
         const Buffer released = buffers.take();
         std::ranges::fill(released.span(), 0);
