@@ -225,7 +225,7 @@ Task<> Membership::announce() {
     const auto told = co_await registry_.query(kRegistryGroup, self);
     announceAt_ = Monotonic{ring_.now().value + kAnnounce};
     if (!told) co_return Ok{};
-    if (told->ready < told->level) announceAt_ = Monotonic{}; // with the next heartbeat: others wait for us
+    if (told->ready < kLevel) announceAt_ = Monotonic{}; // with the next heartbeat: others may wait for us
     for (const auto& disk : service_.disks()) {
         const u32 before = disk->disk.info().version;
         const auto raised = disk->disk.raiseFormat(told->level);
@@ -233,6 +233,9 @@ Task<> Membership::announce() {
             log::error("disk cannot follow the cluster's level dir={} error=\"{}\"", disk->disk.dir(), raised.error().message());
         else if (disk->disk.info().version != before) log::info("disk dir={} format={}", disk->disk.dir(), told->level);
     }
+    const auto follows = [&](const auto& disk) { return disk->disk.info().version >= told->level; };
+    const bool has_news = self.format < told->level && told->level <= kLevel && std::ranges::all_of(service_.disks(), follows);
+    if (has_news) co_await announce();
     co_return Ok{};
 }
 

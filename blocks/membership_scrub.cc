@@ -185,6 +185,7 @@ Task<Result<>> Membership::reportMissingOf(std::size_t disk, ContentId content) 
         std::vector<BlockId> missing;
         for (const SpanRecord& span : spans->spans) {
             ask.from = span.end();
+            if (span.repeats) continue;
             for (const BlockRef& block : span.blocks) {
                 if (block.service != service || block.bad) continue;
                 const Store::Entry* entry = d.store->find(block.id);

@@ -260,6 +260,7 @@ private:
     std::array<u64, kClasses> demand_{}; // bytes of each class that writers have taken since the last fill
     std::set<BlockId> bad_;
     u64 fileSystemFree_ = 0;
+    bool punches_ = true; // the file system can punch holes, as far as is known
     u64 writtenBytes_ = 0, readBytes_ = 0, erased_ = 0;
     u32 errors_ = 0;
     std::string damage_, notice_;

@@ -58,7 +58,8 @@ Result<> makeSparseFile(const std::string& folder, const std::string& path, u64 
 
 u64 Store::reserve() const { return std::clamp<u64>(options_.capacity / 50, 16u << 20, 2ull << 30); }
 
-u64 Store::fileSystemReserve() const { return std::max(reserve(), kLeastFileSystemFree); }
+// A compaction writes all small blocks anew before it frees anything.
+u64 Store::fileSystemReserve() const { return std::max(reserve(), kLeastFileSystemFree) + smallBytes_; }
 
 // How much the files could grow after `spare` bytes have been returned to the file system.
 u64 Store::roomWith(u64 spare) const {
@@ -67,15 +68,23 @@ u64 Store::roomWith(u64 spare) const {
                     minusOrZero(fileSystemFree_ + spare, fileSystemReserve()));
 }
 
-u64 Store::freeBytes() const { return roomWith(slots_.spareBytes()); }
+u64 Store::freeBytes() const {
+    u64 ready = 0; // without holes, the space of free slots serves only their own class
+    for (u32 c = 0; !punches_ && fileSystemFree_ >= kLeastFileSystemFree && c < kClasses; c++) ready += slots_.readyBytes(c);
+    return std::max(roomWith(slots_.spareBytes()), roomWith(0) + ready);
+}
 
 u64 Store::aheadBytes() const { return std::min(options_.ahead, options_.capacity / kAheadShare); }
 
-u64 Store::mostSpare() const { return std::max(aheadBytes(), usedBytes_ / kSpareShare); }
+u64 Store::mostSpare() const {
+    if (fileSystemFree_ < fileSystemReserve()) return 0; // the index needs it
+    return std::max(aheadBytes(), usedBytes_ / kSpareShare);
+}
 
 // A small block goes into a slot if the index could not be compacted with it.
 bool Store::fitsIntoIndex(u32 length) const {
-    return length <= kSmallBlock && roomWith(0) >= smallBytesOf(length) && fileSystemFree_ > smallBytes_ + fileSystemReserve();
+    return length <= kSmallBlock && roomWith(0) >= smallBytesOf(length) &&
+           fileSystemFree_ > smallBytesOf(length) + fileSystemReserve();
 }
 
 bool Store::busyNow() const {
@@ -86,6 +95,7 @@ bool Store::busyNow() const {
 // --- taking space ----------------------------------------------------------------------------------------
 
 std::optional<Place> Store::takeReadySlot(u32 length) {
+    if (fileSystemFree_ < kLeastFileSystemFree) return std::nullopt;
     const auto place = slots_.findFree(classOf(length), true);
     if (!place || slots_.backedBytes(*place) < storedBytes(length)) return std::nullopt;
     CHECK(slots_.take(*place, storedBytes(length)));
@@ -198,6 +208,7 @@ Task<Result<>> Store::trim(u32 segment) {
         available = availableIn(dir_);
     });
     co_await job;
+    if (error == EOPNOTSUPP) punches_ = false;
     slots_.endTrim(segment, error != EOPNOTSUPP, occupied);
     fileSystemFree_ = available;
     static log::OncePerSecond often;
@@ -226,6 +237,8 @@ Task<Result<>> Store::removeSegment(u32 segment) {
 
 // Other disks and programs may share the file system, so a disk does not keep much more than it uses.
 Task<> Store::returnSpareSpace() {
+    // An administrator who has started the server with an old index by mistake gets time to notice, unless blocks are written.
+    const u64 used_at_first = usedBytes_, patient_until = ring_.now().value + 10 * kMinute;
     for (bool trimmed = false;;) {
         auto rest = stopping_.wait(ring_, trimmed && !busyNow() ? kIdleCheckNs : kSecond);
         (void)co_await rest;
@@ -233,6 +246,7 @@ Task<> Store::returnSpareSpace() {
         trimmed = false;
         // With a notice, the index may be an older copy that does not know all blocks.
         if (!notice_.empty() || slots_.spareBytes() <= mostSpare()) continue;
+        if (usedBytes_ == used_at_first && used_at_first > 0 && ring_.now().value < patient_until && mostSpare() > 0) continue;
         co_await making_.acquire();
         if (const auto segment = slots_.segmentWithMostSpare()) {
             const auto done = co_await trim(*segment);

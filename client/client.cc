@@ -66,6 +66,7 @@ Task<Result<>> Client::start(u64 limit_ns) {
 
 void Client::stop() {
     cluster.stop();
+    folds.stop();
     metadata.reservations().stop();
     metadata.locks().stop();
     metadata.leases().stop();

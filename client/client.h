@@ -11,7 +11,9 @@
 
 #include <string>
 #include <vector>
+#include "client/claims.h"
 #include "client/cluster.h"
+#include "client/folds.h"
 #include "client/metadata.h"
 #include "client/services.h"
 
@@ -74,6 +76,9 @@ public:
     Metadata metadata;
     BufferPool blocks; // of 4 MiB: one block being written
     Budget spanBudget, readAheadBudget;
+    Claims claims{*this};
+    Folds folds{*this};
+    Monotonic oldShardsUntil; // until then, edits use neither patches nor partial spans
 
     // A thread for parity and sums of long files (client.h's owner keeps it until after stopped()). Null, as in the
     // simulator: the clock's thread does it.

@@ -3,7 +3,7 @@
 //   Edit edit;  edit.inode = inode;  edit.pieces = {{offset, buffer}, ...};
 //   CO_TRY(Attributes now, co_await editFile(client, std::move(edit)));
 //
-// Only spans that are touched are read, changed and written anew, under new block ids. Somebody else's
+// A small edit becomes patches (shard/patches.h); a larger one becomes new spans (edit_plan.h). Somebody else's
 // commit in between (Conflict) is met by doing it again over what is there then, so byte ranges of two
 // writers merge. Files that fit stay inline. Order: first cut, then pieces in order, then append, then size.
 #pragma once
@@ -31,6 +31,8 @@ struct Edit {
     Policy policy; // resolved, of the file's directory; empty: the cluster's default
     // Only over this generation of this content: else OutcomeUnknown, and nothing is done.
     std::optional<std::pair<ContentId, Generation>> over;
+    // The file as the caller last saw it. Patches then need no read; if it has changed, the edit takes one more try.
+    std::optional<Attributes> known;
 };
 // What a commit would make of the file: who hears no outcome (OutcomeUnknown) finds out by it whether it was applied.
 struct Sent {
@@ -39,6 +41,7 @@ struct Sent {
     u64 size = 0;
     u64 appended_at = 0; // where the first byte of `append` went
     bool begun = false;  // a long one: its first steps are done, and `append` has its place
+    std::vector<Patch> patches{};
 };
 
 // `sent`: of the last try; generation 0 if there was none.

@@ -9,6 +9,9 @@ namespace {
 constexpr Age kUnknown{1}; // no session begins so early: the shard refuses what names it
 constexpr u64 kRenewEvery = 10 * kSecond;
 constexpr u64 kTrustedFor = 20 * kSecond; // the shard waits for 30 s; clocks may differ by a tenth
+constexpr u64 kLeaseFor = 250 * kMillisecond, kCountLocksFor = 2 * kSecond;
+constexpr std::size_t kMostLocksUnderLease = 64;
+constexpr i64 kOftenLocked = 8, kRefused = -1'000'000;
 
 Error lostError() {
     return Error(Code::LockLost, "the servers did not hear from this client for 30 s; release the lock and ask for it again");
@@ -44,6 +47,14 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
     const ShardId shard = inode.shard();
     lock.client = caller_.client();
     for (;;) {
+        const bool leasable = lock.kind == LockKind::kRange;
+        if (leasable && leaseOn(inode) == File::Lease::kGranting && !hold(inode)) setLease(inode, File::Lease::kReturning);
+        if (leasable && leaseOn(inode) == File::Lease::kReturning) {
+            auto returned = co_await waitForReturn(inode);
+            if (!returned && releases) learn(inode, lock); // the next try to return the lease tells the shard
+            CO_TRY_OK(returned);
+            continue;
+        }
         if (releases) {
             if (const auto file = files_.find(inode); file != files_.end()) {
                 setLock(file->second.lost, lock);
@@ -56,6 +67,14 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
             // Later it would release this one.
             const bool rest = std::ranges::any_of(unanswered_, [&](const Release& r) { return r.request.inode == inode; });
             if (rest) { CO_TRY_OK(co_await releaseAgain(inode)); }
+        }
+        if (leasable && leaseOn(inode) != File::Lease::kNone) {
+            if (leaseOn(inode) == File::Lease::kReturning) continue;
+            lock.session = files_[inode].session;
+            learn(inode, lock);
+            lockedLately_[inode]++;
+            if (of(inode).size() >= kMostLocksUnderLease) setLease(inode, File::Lease::kReturning);
+            co_return nothing;
         }
         shard::SetLock request;
         request.inode = inode;
@@ -80,6 +99,10 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
             s.session = reply->session;
             s.heard = std::max(s.heard, asked);
         }
+        if (!releases && leasable) {
+            const auto leased = co_await leaseIfOftenLocked(inode);
+            if (leased) reply->attributes = *leased; // others may have written under other locks in between
+        }
         if (!releases && !hold(inode)) continue; // the answer came so late that another client may have the lock by now
         co_return std::optional<Attributes>(reply->attributes);
     }
@@ -87,18 +110,20 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
 
 void FileLocks::learn(InodeId inode, const FileLock& lock) {
     File& file = files_[inode];
-    const bool before = !file.locks.empty();
+    const bool before = file.atShard();
     setLock(file.locks, lock);
     if (lock.session != Age{}) file.session = lock.session;
     OfShard& s = shards_[inode.shard()];
-    if (!before && !file.locks.empty()) s.files++;
-    if (before && file.locks.empty()) s.files--;
+    if (!before && file.atShard()) s.files++;
+    if (before && !file.atShard()) s.files--;
     if (file.empty()) files_.erase(inode);
 }
 
 Task<Result<std::optional<FileLock>>> FileLocks::holder(InodeId inode, FileLock wanted) {
     wanted.client = caller_.client();
     if (const FileLock* here = findConflict(of(inode), wanted)) co_return std::optional<FileLock>(*here);
+    if (wanted.kind == LockKind::kRange && leaseOn(inode) == File::Lease::kGranting && hold(inode))
+        co_return std::optional<FileLock>();
     shard::GetLock request;
     request.inode = inode;
     request.wanted = wanted;
@@ -131,6 +156,10 @@ void FileLocks::forget(InodeId inode) {
         release.session = l.session;
         releaseLater(release);
     }
+    if (file->second.lease != File::Lease::kNone) {
+        file->second = {{}, {}, file->second.session, {}, File::Lease::kReturning};
+        return leaseChanged_.pulse();
+    }
     if (!file->second.locks.empty()) shards_[inode.shard()].files--;
     files_.erase(file);
 }
@@ -139,11 +168,13 @@ void FileLocks::lose(ShardId shard, Age session) {
     std::vector<InodeId> all;
     for (auto& [inode, file] : files_) {
         const bool of_session = file.session == session || file.session == Age{}; // it was never told
-        if (inode.shard() != shard || file.locks.empty() || !of_session) continue;
+        if (inode.shard() != shard || !of_session) continue;
+        if (file.lease == File::Lease::kGranting) file.lease = File::Lease::kReturning;
+        if (file.locks.empty()) continue;
         for (const FileLock& l : file.locks) setLock(file.lost, l);
         file.locks.clear();
         file.lost_session = session == Age{} ? kUnknown : session;
-        shards_[shard].files--;
+        if (!file.atShard()) shards_[shard].files--;
         all.push_back(inode);
     }
     if (shards_[shard].session == session) shards_[shard].session = {};
@@ -171,7 +202,7 @@ Task<Result<>> FileLocks::renew(ShardId shard) {
 
 bool FileLocks::hold(InodeId inode) const {
     const auto file = files_.find(inode);
-    if (file == files_.end() || file->second.locks.empty()) return false;
+    if (file == files_.end() || !file->second.atShard()) return false;
     const OfShard& s = shards_.at(inode.shard());
     return file->second.session == s.session && clock_.now().value < s.heard.value + kTrustedFor;
 }
@@ -181,6 +212,78 @@ Task<Result<>> FileLocks::sure(InodeId inode) {
     auto renewed = co_await renew(inode.shard());
     co_return renewed;
 }
+
+// --- lock leases -------------------------------------------------------------------------------------------
+
+FileLocks::File::Lease FileLocks::leaseOn(InodeId inode) const {
+    const auto file = files_.find(inode);
+    return file == files_.end() ? File::Lease::kNone : file->second.lease;
+}
+
+void FileLocks::setLease(InodeId inode, File::Lease lease) {
+    File& file = files_[inode];
+    u64& locked_files = shards_[inode.shard()].files;
+    locked_files -= file.atShard();
+    file.lease = lease;
+    locked_files += file.atShard();
+    if (file.empty()) files_.erase(inode);
+    leaseChanged_.pulse();
+}
+
+// After the shard has granted a lock. Returns the file as it is when the lease begins; none: there is no lease.
+Task<std::optional<Attributes>> FileLocks::leaseIfOftenLocked(InodeId inode) {
+    if (clock_.now().value > countedFrom_.value + kCountLocksFor) {
+        countedFrom_ = clock_.now();
+        lockedLately_.clear();
+    }
+    if (++lockedLately_[inode] < kOftenLocked || !hold(inode) || of(inode).size() >= kMostLocksUnderLease / 2)
+        co_return std::nullopt;
+    const Age session = files_[inode].session;
+    const shard::SwapLocks request{inode, session, {{{}, {}, shard::kLockLease, LockKind::kRange, LockType::kExclusive}}};
+    const auto taken = co_await caller_.mutate(groupOf(inode.shard()), request);
+    if (!taken) lockedLately_[inode] = kRefused;
+    if (!taken && taken.code() != Code::OutcomeUnknown) co_return std::nullopt;
+    files_[inode].session = session;
+    setLease(inode, taken ? File::Lease::kGranting : File::Lease::kReturning);
+    tasks_.spawn(returnLease(inode));
+    if (!taken) co_return std::nullopt;
+    co_return taken->attributes;
+}
+
+Task<> FileLocks::returnLease(InodeId inode) {
+    const u64 until = clock_.now().value + kLeaseFor;
+    for (u64 now = until - kLeaseFor; now < until && leaseOn(inode) == File::Lease::kGranting; now = clock_.now().value) {
+        auto waiting = leaseChanged_.wait(clock_, until - now);
+        (void)co_await waiting;
+    }
+    setLease(inode, File::Lease::kReturning);
+    for (bool stopping = false; !stopping;) {
+        shard::SwapLocks request{inode, files_[inode].session, of(inode)};
+        std::erase_if(request.locks, [](const FileLock& l) { return l.kind != LockKind::kRange; });
+        const auto returned = co_await caller_.mutate(groupOf(inode.shard()), request);
+        if (returned.code() == Code::LockLost) lose(inode.shard(), request.session);
+        if (returned || returned.code() == Code::LockLost || returned.code() == Code::NotFound) break;
+        files_[inode].not_returned = returned.error();
+        leaseChanged_.pulse();
+        auto pause = stop_.wait(clock_, kLeaseFor);
+        stopping = co_await pause;
+        files_[inode].not_returned = {};
+    }
+    setLease(inode, File::Lease::kNone);
+    co_return Ok{};
+}
+
+// An error comes only between two tries, so that no request is under way.
+Task<Result<>> FileLocks::waitForReturn(InodeId inode) {
+    while (leaseOn(inode) == File::Lease::kReturning) {
+        if (files_[inode].not_returned.code != Code::Ok) co_return Error(Code::Unavailable, files_[inode].not_returned.detail);
+        auto waiting = leaseChanged_.wait();
+        (void)co_await waiting;
+    }
+    co_return Ok{};
+}
+
+// --- renewing and releasing --------------------------------------------------------------------------------
 
 Task<> FileLocks::keep() {
     for (bool stopping = false; !stopping;) {

@@ -9,6 +9,9 @@
 // first. If a session has ended, its locks are lost(), until their programs release them: those must not go on as if they had
 // them. Commits name the session (sessionOf()), so that the shard refuses what was written under lost locks.
 // A client without locks sends nothing.
+//
+// A database takes and releases several fcntl() locks in each transaction. So a client that locks one file often takes a lock
+// lease (shard::SwapLocks) and grants these locks by itself. After 250 ms it exchanges the lease for the locks that it has then.
 #pragma once
 
 #include <functional>
@@ -32,7 +35,7 @@ public:
     void setTold(std::function<void(const std::vector<InodeId>&)> told) { told_ = std::move(told); }
 
     // One at a time for each file. The file as it is now, so that a program which has got a lock sees what others wrote before;
-    // none: there was nothing to release. LockLost: this owner's earlier lock was lost, and it has not released that.
+    // none: the shard was not asked. LockLost: this owner's earlier lock was lost, and it has not released that.
     // NotSupported: the cluster's level is too low. A release that gets no answer is repeated: in the background, and before the
     // next lock on that file.
     Task<Result<std::optional<Attributes>>> set(InodeId inode, FileLock lock);
@@ -54,7 +57,10 @@ private:
     struct File {
         std::vector<FileLock> locks, lost;
         Age session, lost_session;
-        bool empty() const { return locks.empty() && lost.empty() && lost_session == Age{}; }
+        enum class Lease : u8 { kNone, kGranting, kReturning } lease{};
+        Error not_returned{}; // between two tries to return the lease
+        bool atShard() const { return !locks.empty() || lease != Lease::kNone; }
+        bool empty() const { return !atShard() && lost.empty() && lost_session == Age{}; }
     };
     struct OfShard {
         Age session;
@@ -62,6 +68,11 @@ private:
         u64 files = 0;   // that are locked
         bool renewing = false;
     };
+    File::Lease leaseOn(InodeId inode) const;
+    void setLease(InodeId inode, File::Lease lease);
+    Task<std::optional<Attributes>> leaseIfOftenLocked(InodeId inode);
+    Task<> returnLease(InodeId inode);
+    Task<Result<>> waitForReturn(InodeId inode);
     Task<> keep();
     Task<> keepOne(ShardId shard);
     struct Release {
@@ -83,7 +94,9 @@ private:
     std::vector<Release> unanswered_;
     Semaphore releasing_{1};
     u64 releases_ = 0;
-    Event stop_;
+    std::map<InodeId, i64> lockedLately_; // how often, since countedFrom_; below zero after a lease was refused
+    Monotonic countedFrom_;
+    Event stop_, leaseChanged_;
     TaskGroup tasks_;
 };
 

@@ -29,8 +29,8 @@ Task<Result<Source::Some>> ReaderSource::next() {
             at_ = next;
             co_return some;
         }
-        CO_TRY(const u64 hole, co_await reader_.seekHole(at_));
-        CO_TRY(pieces_, co_await reader_.pieces(at_, std::min(kStep, hole - at_)));
+        CO_TRY(const u64 hole, co_await reader_.seekHole(at_, at_ + kStep));
+        CO_TRY(pieces_, co_await reader_.pieces(at_, hole - at_));
         if (pieces_.empty()) co_return Error(Code::Corrupt, "the file is shorter than its size says");
     }
     const Buffer& piece = pieces_[given_++];
@@ -300,42 +300,6 @@ Task<Result<Attributes>> FileSystem::truncate(std::string path, u64 size) {
     co_return now;
 }
 
-Task<Result<FsSpace>> FileSystem::space() {
-    (void)co_await client_.cluster.refresh();
-    FsSpace s;
-    const Policy& policy = client_.cluster.defaultPolicy();
-    const u32 span = geometry::maxSpan(policy);
-    const Geometry g = geometry::choose(policy, span);
-    std::map<std::string, u64> free, capacity; // by failure domain
-    for (const auto& [id, service] : client_.cluster.services()) {
-        if (service.state == registry::DiskState::kRemoved) continue;
-        s.disks++;
-        if (service.state == registry::DiskState::kDead || !service.up) continue;
-        s.disks_up++;
-        s.capacity += service.capacity;
-        s.used += service.used;
-        capacity[service.domain] += service.capacity;
-        if (service.state != registry::DiskState::kUp) continue;
-        s.free += service.free;
-        const bool full = service.free < geometry::blockLength(g, span);
-        s.disks_full += full;
-        if (!full) free[service.domain] += service.free;
-    }
-    const u32 least = std::min<u32>(g.blocks(), g.data + 1u); // as the writer
-    const auto logical = [&](const std::map<std::string, u64>& domains) {
-        std::vector<u64> bytes;
-        for (const auto& [name, n] : domains) bytes.push_back(n);
-        return roomPerBlock(std::move(bytes), g.blocks(), least) * g.data;
-    };
-    s.free_logical = logical(free);
-    s.capacity_logical = logical(capacity);
-    CO_TRY(auto usage, co_await client_.metadata.usage());
-    s.inodes = usage.inodes;
-    s.files = usage.files;
-    s.directories = usage.directories;
-    s.bytes = usage.bytes;
-    s.past_bytes = usage.past_bytes;
-    co_return s;
-}
+Task<Result<FsSpace>> FileSystem::space() { return askSpace(client_); }
 
 } // namespace skua::client

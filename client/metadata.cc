@@ -108,6 +108,12 @@ Task<Result<shard::Spans::Reply>> Metadata::spans(ContentId content, Generation 
     co_return reply;
 }
 
+Task<Result<std::vector<shard::PatchedWindow>>> Metadata::patched(ContentId content) {
+    const shard::GetPatched request{content};
+    CO_TRY(auto reply, co_await leases_.query(groupOf(content.shard()), request));
+    co_return std::move(reply.windows);
+}
+
 Task<Result<std::string>> Metadata::readLink(InodeId inode) {
     shard::ReadLink request{inode};
     CO_TRY(auto reply, co_await leases_.query(groupOf(inode.shard()), request));
@@ -230,10 +236,19 @@ Task<Result<Attributes>> Metadata::setContent(shard::SetContent request) {
     co_return reply.attributes;
 }
 
-Task<Result<Attributes>> Metadata::editContent(shard::EditContent request) {
+Task<Result<shard::EditContent::Reply>> Metadata::edit(shard::EditContent request) {
     request.locks = locks_.sessionOf(request.inode);
     const GroupId group = groupOf(request.inode.shard());
-    CO_TRY(auto reply, co_await commit(group, std::move(request)));
+    co_return co_await commit(group, std::move(request));
+}
+
+Task<Result<Done>> Metadata::fold(shard::FoldContent request) {
+    const GroupId group = groupOf(request.inode.shard());
+    co_return co_await commit(group, std::move(request));
+}
+
+Task<Result<Attributes>> Metadata::editContent(shard::EditContent request) {
+    CO_TRY(auto reply, co_await edit(std::move(request)));
     co_return reply.attributes;
 }
 
@@ -273,16 +288,23 @@ Task<Result<shard::GetPolicy::Reply>> Metadata::getPolicy(InodeId dir) {
     co_return reply;
 }
 
-Task<Result<Policy>> Metadata::policyOf(InodeId dir) {
-    constexpr u64 kRemember = 10 * kSecond;
+Task<Result<Policy>> Metadata::policyOf(InodeId dir, bool fresh) {
+    constexpr u64 kRemember = 10 * kSecond, kRememberInDoubt = 250 * kMillisecond;
+    constexpr u32 kTinyFile = 256; // its row of a span would be about as large
     if (auto known = policies_.find(dir.value);
-        known != policies_.end() && clock_.now().value - known->second.at.value < kRemember)
+        !fresh && known != policies_.end() &&
+        clock_.now().value - known->second.at.value < (known->second.doubted ? kRememberInDoubt : kRemember))
         co_return known->second.policy;
     CO_TRY(auto reply, co_await getPolicy(dir));
     if (policies_.size() >= kMostPolicies) policies_.clear();
     Policy policy = geometry::inherit(reply.resolved, cluster_.defaultPolicy());
+    if (reply.tight) policy.inline_most = std::min(policy.inline_most, kTinyFile + 1);
     policies_[dir.value] = Remembered{policy, clock_.now()};
     co_return policy;
+}
+
+void Metadata::doubtPolicyOf(InodeId dir) {
+    if (const auto known = policies_.find(dir.value); known != policies_.end()) known->second.doubted = true;
 }
 
 const Policy& Metadata::lastPolicyOf(InodeId dir) const {
@@ -290,7 +312,7 @@ const Policy& Metadata::lastPolicyOf(InodeId dir) const {
     return known == policies_.end() ? cluster_.defaultPolicy() : known->second.policy;
 }
 
-Task<Result<u64>> Metadata::setPolicy(InodeId dir, Policy own) {
+Task<Result<u64>> Metadata::setPolicy(InodeId dir, Policy own, bool with_files) {
     if (std::string why = geometry::objection(own); !why.empty()) co_return Error(Code::Invalid, why);
     CO_TRY(auto before, co_await getPolicy(dir));
     Policy parent = cluster_.defaultPolicy();
@@ -307,17 +329,29 @@ Task<Result<u64>> Metadata::setPolicy(InodeId dir, Policy own) {
     CO_TRY_OK(co_await leases_.mutate(groupOf(dir.shard()), request));
     policies_.clear();
     u64 changed = 1;
-    CO_TRY_OK(co_await walkPolicy(dir, resolved, changed, 0));
+    CO_TRY_OK(co_await walkPolicy(dir, resolved, with_files, changed, 0));
     co_return changed;
 }
 
+Task<Result<>> Metadata::joinQuota(InodeId root, const std::vector<shard::DirEntry>& entries) {
+    std::map<ShardId, shard::JoinQuota> requests;
+    for (const shard::DirEntry& entry : entries)
+        if (!entry.inode.isDirectory()) requests[entry.inode.shard()].inodes.push_back(entry.inode);
+    for (auto& request : requests) {
+        request.second.root = root;
+        CO_TRY_OK(co_await leases_.mutate(groupOf(request.first), std::move(request.second)));
+    }
+    co_return Ok{};
+}
+
 // Directories below `dir` get what they now inherit. One made meanwhile copies what its parent has then.
-Task<Result<>> Metadata::walkPolicy(InodeId dir, Policy parent, u64& changed, u32 depth) {
+Task<Result<>> Metadata::walkPolicy(InodeId dir, Policy parent, bool with_files, u64& changed, u32 depth) {
     constexpr u32 kMaxDepth = 65'536; // deeper than that there is a loop
     if (depth > kMaxDepth) co_return Error(Code::TooLarge, "directories are nested too deeply");
     u64 cookie = 0;
     for (;;) {
         CO_TRY(auto some, co_await readDir(dir, cookie, 1024));
+        if (with_files) { CO_TRY_OK(co_await joinQuota(parent.quota_root, some.entries)); }
         for (auto& entry : some.entries) {
             cookie = std::max(cookie, entry.cookie);
             if (!entry.inode.isDirectory()) continue;
@@ -333,7 +367,7 @@ Task<Result<>> Metadata::walkPolicy(InodeId dir, Policy parent, u64& changed, u3
                 if (!set && set.code() != Code::NotFound) co_return set.error();
                 changed++;
             }
-            CO_TRY_OK(co_await walkPolicy(entry.inode, resolved, changed, depth + 1));
+            CO_TRY_OK(co_await walkPolicy(entry.inode, resolved, with_files, changed, depth + 1));
         }
         if (some.end || some.entries.empty()) break;
     }

@@ -15,6 +15,7 @@
 #include "client/cluster.h"
 #include "client/file_locks.h"
 #include "client/leases.h"
+#include "client/quotas.h"
 #include "client/reservations.h"
 #include "client/spread.h"
 #include "shard/messages.h"
@@ -53,6 +54,7 @@ public:
     Watches& watches() { return watches_; }
     Leases& leases() { return leases_; }
     FileLocks& locks() { return locks_; }
+    Quotas& quotas() { return quotas_; }
     Spread& spread() { return spread_; }
 
     // --- reads -----------------------------------------------------------------------------------------
@@ -66,6 +68,7 @@ public:
     Task<Result<shard::Open::Reply>> openNamed(InodeId dir, std::string name, InodeId inode);
     Task<Result<>> checkNamed(InodeId dir, std::string name, InodeId inode);
     Task<Result<shard::Spans::Reply>> spans(ContentId content, Generation generation, u64 from, u32 limit);
+    Task<Result<std::vector<shard::PatchedWindow>>> patched(ContentId content);
     Task<Result<std::string>> readLink(InodeId inode);
     Task<Result<std::string>> getXattr(InodeId inode, std::string name);
     Task<Result<std::vector<std::string>>> listXattr(InodeId inode);
@@ -92,8 +95,10 @@ public:
     Task<Result<shard::CommitFile::Reply>> commitFile(shard::CommitFile request, Commit when = Commit::kNow);
     Task<Result<Attributes>> setContent(shard::SetContent request);
     Task<Result<Attributes>> editContent(shard::EditContent request);
+    Task<Result<shard::EditContent::Reply>> edit(shard::EditContent request); // the same, with the whole reply
+    Task<Result<Done>> fold(shard::FoldContent request);
     Task<Result<u64>> stageSpans(shard::StageSpans request);
-    // Of these four: writes anew what a shard refuses as Stale because its disk has appeared elsewhere since (client/mend.h).
+    // Of these commits: writes anew what a shard refuses as Stale because its disk has appeared elsewhere since (client/mend.h).
     using Mend = std::function<Task<Result<>>(ReservationId, ContentId, std::vector<shard::SpanWithProofs>&)>;
     void setMend(Mend mend) { mend_ = std::move(mend); }
     Task<Result<>> abandonBlocks(shard::AbandonBlocks request);
@@ -112,18 +117,22 @@ public:
 
     // --- policies ---------------------------------------------------------------------------------------
     Task<Result<shard::GetPolicy::Reply>> getPolicy(InodeId dir);
-    // Resolved; remembered for 10 s.
-    Task<Result<Policy>> policyOf(InodeId dir);
+    // Resolved; remembered for 10 s, unless the caller wants it `fresh`.
+    Task<Result<Policy>> policyOf(InodeId dir, bool fresh = false);
+    // Another client has changed the directory, perhaps its policy.
+    void doubtPolicyOf(InodeId dir);
     // What it was when last heard of, however long ago that is; else the cluster's default. Valid until the next await.
     const Policy& lastPolicyOf(InodeId dir) const;
     // Sets `own` and walks down: directories below get what they now inherit. How many were changed.
-    Task<Result<u64>> setPolicy(InodeId dir, Policy own);
+    // `with_files`: existing files count towards the quota of their directory from now on.
+    Task<Result<u64>> setPolicy(InodeId dir, Policy own, bool with_files = false);
 
 private:
     Task<Result<Attributes>> mkdirHere(InodeId dir, std::string name, u32 mode, Owner owner);
     Task<> checkInto(InodeId dir, std::string name, InodeId inode, Result<>& result);
     Task<> touchMoved(std::vector<InodeId> moved);
-    Task<Result<>> walkPolicy(InodeId dir, Policy parent, u64& changed, u32 depth);
+    Task<Result<>> walkPolicy(InodeId dir, Policy parent, bool with_files, u64& changed, u32 depth);
+    Task<Result<>> joinQuota(InodeId root, const std::vector<shard::DirEntry>& entries);
     Task<> getAttrsOf(ShardId shard, std::vector<InodeId> inodes, std::vector<std::size_t> places,
                       std::vector<std::optional<Attributes>>& into, Error& error);
     Task<> usageOf(ShardId shard, shard::Usage::Reply& sum, Error& error);
@@ -135,6 +144,7 @@ private:
     struct Remembered {
         Policy policy;
         Monotonic at;
+        bool doubted = false;
     };
     Clock& clock_;
     Cluster& cluster_;
@@ -146,6 +156,7 @@ private:
     Mend mend_;
     std::map<u64, Remembered> policies_;
     Spread spread_;
+    Quotas quotas_{clock_, caller_};
 };
 
 } // namespace skua::client

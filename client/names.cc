@@ -55,6 +55,13 @@ Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode
             policies_[made->inode.value] = policies_[dir.value]; // it inherits everything
         if (made || made.code() != Code::NotSupported) co_return made;
     }
+    // The coordinator knows nothing of quotas.
+    const auto policy = co_await policyOf(dir);
+    if (policy.code() == Code::Unavailable) co_return policy.error();
+    const InodeId quota = policy ? policy->quota_root : InodeId{};
+    const shard::Amount one{0, 1};
+    CO_TRY_OK(co_await quotas_.check(quota, one));
+    quotas_.used(quota, one);
     cdc::MakeDir request{dir, name, mode & 07777, owner.uid, owner.gid};
     CO_TRY(auto reply, co_await leases_.mutate(kCoordinatorGroup, request));
     co_return reply.made;

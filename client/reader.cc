@@ -8,8 +8,8 @@ namespace skua::client {
 
 namespace {
 
-constexpr u32 kSpansAtOnce = 64; // asked of the shard
-constexpr std::size_t kSpansKept = 2048;
+constexpr u32 kSpansAtOnce = 64, kSpansInSequence = 256; // asked of the shard, and as many patched pages
+constexpr int kLoads = 3;
 constexpr u64 kOutOfOrder = 4u << 20;   // reads of a sequential reader may be
 constexpr u64 kReadStep = 8u << 20;     // read() holds so much at a time
 constexpr u64 kAheadAtOnce = 16u << 20; // of one large read, under way together
@@ -60,6 +60,21 @@ const Buffer& zeros() {
     return all;
 }
 
+// `bytes` begin at `offset` of the file. They are shared, so patches go into a copy.
+void layOver(const std::vector<Patch>& patches, u64 offset, std::vector<Buffer>& bytes) {
+    auto first = patches.begin();
+    for (Buffer& buffer : bytes) {
+        const u64 end = offset + buffer.size();
+        while (first != patches.end() && first->end() <= offset) ++first;
+        for (auto patch = first; patch != patches.end() && patch->offset < end; ++patch) {
+            if (patch == first) buffer = Buffer::copyOf(buffer.view());
+            const u64 from = std::max(offset, patch->offset), to = std::min(end, patch->end());
+            std::memcpy(buffer.data() + (from - offset), patch->bytes.value.data() + (from - patch->offset), to - from);
+        }
+        offset = end;
+    }
+}
+
 } // namespace
 
 // Some of a span, in rows; shared with the task that reads it.
@@ -83,7 +98,7 @@ struct FileReader::Chunk {
 
     // [offset, offset + length) of the file, which lies within.
     void slices(u64 offset, u64 length, std::vector<Buffer>& out) const {
-        const auto in_span = static_cast<u32>(offset - span.offset);
+        const auto in_span = static_cast<u32>(offset - span.origin());
         for (const auto& e : geometry::extents(span.geometry, span.length, in_span, static_cast<u32>(length)))
             for (u32 at = e.in_block, left = e.length; left > 0;) {
                 const Part* part = nullptr;
@@ -98,7 +113,7 @@ struct FileReader::Chunk {
     }
     // The rows that have these bytes.
     void plan(const ReadKey& key, Monotonic until) {
-        const auto in_span = static_cast<u32>(begin - span.offset);
+        const auto in_span = static_cast<u32>(begin - span.origin());
         struct Range {
             u32 from = ~0u, to = 0;
         };
@@ -133,35 +148,43 @@ FileReader::FileReader(Client& client, shard::Open::Reply opened)
       inline_(std::move(opened.inline_bytes)),
       key_(opened.read_key),
       readAheadMost_(client.options.read_ahead_most) {
-    for (auto& s : opened.spans) spans_[s.offset] = std::move(s);
+    layout_.take(std::move(opened.spans), std::move(opened.patches));
     if (inline_) inlineBuffer_ = Buffer::copyOf(inline_->value);
 }
 FileReader::~FileReader() = default;
 
+bool FileReader::follow(const Attributes& now, const std::vector<Patch>& patches) {
+    if (inline_ || patches.empty() || now.content != content() || now.generation.value != generation().value + 1) return false;
+    attributes_ = now;
+    layout_.add(patches);
+    return true;
+}
+
 Task<Result<>> FileReader::loadSpans(u64 from, bool again) {
-    if (spans_.size() > kSpansKept) spans_.clear();
-    const u32 limit = again ? 1 : kSpansAtOnce;
+    const u32 limit = again ? 1 : from == loadedUntil_ ? kSpansInSequence : kSpansAtOnce;
     CO_TRY(auto reply, co_await client_.metadata.spans(content(), generation(), from, limit));
     key_ = reply.read_key;
-    for (auto& s : reply.spans) spans_[s.offset] = std::move(s);
+    if (!reply.spans.empty()) loadedUntil_ = reply.spans.back().end();
+    layout_.take(std::move(reply.spans), std::move(reply.patches));
     co_return Ok{};
 }
 
 Task<Result<const SpanRecord*>> FileReader::spanAt(u64 offset) {
-    for (int attempt = 0;; attempt++) {
-        auto it = spans_.upper_bound(offset);
-        if (it != spans_.begin()) {
-            --it;
-            const SpanRecord& s = it->second;
-            if (offset < s.end()) {
-                if (!s.geometry.hole() && (!geometry::valid(s.geometry, s.length) || s.blocks.size() != s.geometry.blocks()))
-                    co_return Error(Code::Corrupt, "a span whose shape makes no sense");
-                co_return &s;
-            }
-        }
-        if (attempt > 0) co_return Error(Code::Corrupt, "no span has offset " + std::to_string(offset));
+    // Another read can make the layout forget the span before this one continues.
+    for (int attempt = 0; attempt < kLoads && !layout_.spanAt(offset); attempt++) {
         CO_TRY_OK(co_await loadSpans(offset, false));
     }
+    if (const SpanRecord* span = layout_.spanAt(offset)) co_return span;
+    co_return Error(Code::Corrupt, "no valid span has offset " + std::to_string(offset));
+}
+
+Task<Result<Run>> FileReader::runAt(u64 offset) {
+    Run run{size(), false};
+    if (inline_) co_return run;
+    while (!layout_.spanAt(offset)) { CO_TRY_OK(co_await spanAt(offset)); }
+    run = layout_.runAt(*layout_.spanAt(offset), offset);
+    run.end = std::min(run.end, size());
+    co_return run;
 }
 
 Task<> FileReader::runChunk(Client& client, std::shared_ptr<Chunk> chunk) {
@@ -191,16 +214,23 @@ void FileReader::startChunk(std::shared_ptr<Chunk> chunk, Monotonic until) {
     client_.services.background().spawn(runChunk(client_, chunk));
 }
 
+// A chunk of a span that a fold has replaced lacks the folded patches.
+std::shared_ptr<FileReader::Chunk> FileReader::knownChunk(const SpanRecord& span, u64 offset) const {
+    for (const auto& c : chunks_)
+        if (c->begin <= offset && offset < c->end && c->span.sameBlocks(span)) return c;
+    return nullptr;
+}
+
 // The whole stripes around `offset` of a span: the unit of sequential reading. Known ones are found again.
 std::shared_ptr<FileReader::Chunk> FileReader::chunkAt(const SpanRecord& span, u64 offset) {
-    for (auto& c : chunks_)
-        if (c->begin <= offset && offset < c->end) return c;
+    if (auto known = knownChunk(span, offset)) return known;
     auto chunk = std::make_shared<Chunk>(client_);
     chunk->span = span;
     const u64 stripe = static_cast<u64>(span.geometry.cell) * span.geometry.data;
     const u64 unit = stripe * std::max(1u, kMaxPiece / span.geometry.cell);
-    chunk->begin = span.offset + (offset - span.offset) / unit * unit;
-    chunk->end = std::min({chunk->begin + unit, span.end(), size()});
+    const u64 begin = span.origin() + (offset - span.origin()) / unit * unit;
+    chunk->begin = std::max(begin, span.offset);
+    chunk->end = std::min({begin + unit, span.end(), size()});
     chunks_.push_back(chunk);
     return chunk;
 }
@@ -214,15 +244,12 @@ void FileReader::readAhead(u64 from, u64 to) {
     u64 at = from;
     const u64 end = std::min(size(), to);
     while (at < end) {
-        auto it = spans_.upper_bound(at);
-        if (it == spans_.begin()) return;
-        const SpanRecord& s = std::prev(it)->second;
-        if (at >= s.end()) return;
+        if (!layout_.spanAt(at)) return;
+        const SpanRecord& s = *layout_.spanAt(at);
         if (s.geometry.hole()) {
             at = s.end();
             continue;
         }
-        if (!geometry::valid(s.geometry, s.length) || s.blocks.size() != s.geometry.blocks()) return;
         auto chunk = chunkAt(s, at);
         if (!chunk->started) {
             const u64 bytes = chunk->end - chunk->begin;
@@ -245,20 +272,22 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
     DiskWait wait(client_.services);
     u64 pause = kRetryMin;
     for (int wrong = 0;;) {
-        CO_TRY(const SpanRecord* span, co_await spanAt(offset));
+        while (!layout_.spanAt(offset)) { CO_TRY_OK(co_await spanAt(offset)); }
+        const SpanRecord* span = layout_.spanAt(offset);
         const u64 n = std::min(length, span->end() - offset);
-        if (span->geometry.hole()) {
+        const std::vector<Patch> patches = layout_.patchesIn(offset, offset + n);
+        const bool hidden = patches.size() == 1 && patches[0].bytes.value.size() == n;
+        if (span->geometry.hole() || hidden) {
             for (u64 left = std::min<u64>(n, kReadStep); left > 0;) {
                 const u64 part = std::min<u64>(left, zeros().size());
                 out.push_back(zeros().slice(0, part));
                 left -= part;
             }
+            layOver(patches, offset, out);
             co_return out;
         }
         const u64 stripe = static_cast<u64>(span->geometry.cell) * span->geometry.data;
-        std::shared_ptr<Chunk> chunk;
-        for (auto& c : chunks_)
-            if (c->begin <= offset && offset < c->end) chunk = c;
+        std::shared_ptr<Chunk> chunk = knownChunk(*span, offset);
         if (!chunk && (streak_ > 0 || n >= stripe)) chunk = chunkAt(*span, offset);
         if (!chunk) {
             chunk = std::make_shared<Chunk>(client_);
@@ -282,13 +311,14 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
             const u64 missing = chunk->missing;
             chunk->missing = 0;
             auto loaded = co_await loadSpans(before.offset, true);
-            if (auto now = spans_.find(before.offset); loaded && now != spans_.end())
-                for (u32 i = 0; i < before.blocks.size() && i < now->second.blocks.size(); i++)
-                    if (missing & 1ull << i && now->second.blocks[i] == before.blocks[i])
+            if (const SpanRecord* now = layout_.spanAt(before.offset); loaded && now)
+                for (u32 i = 0; i < before.blocks.size() && i < now->blocks.size(); i++)
+                    if (missing & 1ull << i && now->blocks[i] == before.blocks[i])
                         client_.services.reportBad(before.blocks[i].service, before.blocks[i].id);
         }
         if (chunk->error.code == Code::Ok) {
             chunk->slices(offset, std::min(n, chunk->end - offset), out);
+            layOver(patches, offset, out);
             co_return out;
         }
         chunks_.remove(chunk);
@@ -379,24 +409,23 @@ Task<Result<u64>> FileReader::read(u64 offset, std::span<u8> into) {
 
 Task<Result<u64>> FileReader::seekData(u64 offset) {
     if (offset >= size()) co_return Error(Code::NoAttribute, "behind the end");
-    if (inline_) co_return offset;
     while (offset < size()) {
-        CO_TRY(const SpanRecord* span, co_await spanAt(offset));
-        if (!span->geometry.hole()) co_return offset;
-        offset = span->end();
+        CO_TRY(const Run run, co_await runAt(offset));
+        if (!run.hole) co_return offset;
+        offset = run.end;
     }
     co_return Error(Code::NoAttribute, "no data behind it");
 }
 
-Task<Result<u64>> FileReader::seekHole(u64 offset) {
+Task<Result<u64>> FileReader::seekHole(u64 offset, u64 most) {
     if (offset >= size()) co_return Error(Code::NoAttribute, "behind the end");
-    if (inline_) co_return size();
-    while (offset < size()) {
-        CO_TRY(const SpanRecord* span, co_await spanAt(offset));
-        if (span->geometry.hole()) co_return offset;
-        offset = span->end();
+    most = std::min(most, size());
+    while (offset < most) {
+        CO_TRY(const Run run, co_await runAt(offset));
+        if (run.hole) co_return offset;
+        offset = run.end;
     }
-    co_return size();
+    co_return most;
 }
 
 } // namespace skua::client

@@ -11,6 +11,8 @@
 // edited and spans not yet known are gone; open again. Several reads may be under way at once; none when
 // it is destroyed. Where too many disks are away it fails with Io after ClientOptions::patience; with `hard` only when
 // they are lost (the map says so), or when `gone` says that nobody wants the bytes any more (Unavailable).
+//
+// Patches do not make a reader stale. In parts of the file that it has not heard of yet, it may see later ones.
 #pragma once
 
 #include <functional>
@@ -18,6 +20,7 @@
 #include <memory>
 #include <span>
 #include "client/client.h"
+#include "client/layout.h"
 #include "client/row.h"
 
 namespace skua::client {
@@ -40,10 +43,14 @@ public:
 
     // The next byte at or behind `offset` that is data / in a hole; NoAttribute (ENXIO): none.
     Task<Result<u64>> seekData(u64 offset);
-    Task<Result<u64>> seekHole(u64 offset);
+    Task<Result<u64>> seekHole(u64 offset, u64 most = kMaxFileSize); // looks no further than `most`
+    Task<Result<Run>> runAt(u64 offset);                             // within the file
+    const Layout& layout() const { return layout_; }
     // The span that has this byte; Stale as above. Valid until the next await.
     Task<Result<const SpanRecord*>> spanAt(u64 offset);
     const std::optional<Bytes>& inlineBytes() const { return inline_; }
+    // Goes on to the next generation, which these patches have made. No read may be under way. False: open the file again.
+    bool follow(const Attributes& now, const std::vector<Patch>& patches);
     // Lets go of what was read ahead and not yet asked for: for files that are open and idle.
     void release() { chunks_.clear(); }
     void setReadAhead(u64 bytes) { readAheadMost_ = bytes; } // 0: none
@@ -52,6 +59,7 @@ private:
     struct Chunk; // some stripes of one span, being read or read
     Task<Result<std::vector<Buffer>>> some(u64 offset, u64 length, u64 ahead_to, const Gone* gone);
     Task<Result<>> loadSpans(u64 from, bool again);
+    std::shared_ptr<Chunk> knownChunk(const SpanRecord& span, u64 offset) const;
     std::shared_ptr<Chunk> chunkAt(const SpanRecord& span, u64 offset);
     void startChunk(std::shared_ptr<Chunk> chunk, Monotonic until);
     static Task<> runChunk(Client& client, std::shared_ptr<Chunk> chunk);
@@ -62,7 +70,8 @@ private:
     Attributes attributes_;
     std::optional<Bytes> inline_;
     Buffer inlineBuffer_;
-    std::map<u64, SpanRecord> spans_; // by offset
+    Layout layout_;
+    u64 loadedUntil_ = 0; // by the last request for spans
     ReadKey key_{};
     std::list<std::shared_ptr<Chunk>> chunks_;
     u64 next_ = 0; // where a sequential reader goes on

@@ -16,7 +16,7 @@ constexpr u64 kProbeFirst = 1 * kSecond, kProbeMost = 30 * kSecond, kTrustAnswer
 constexpr u64 kProbeAway = 1 * kSecond; // who is waited for no more is asked so often how it is
 constexpr u64 kAtOnce = 1 * kSecond;    // a connection that fails within it was refused; later, nobody answered
 constexpr u64 kRefusedFor = 5 * kSecond;
-constexpr u64 kTriedAnyway = 1u << 20; // such blocks may find room where a disk reports none (blocks/store.cc:freeBytes)
+constexpr u64 kTriedAnyway = 1u << 20; // disks of releases up to level 4 may take such blocks although they report no room
 constexpr u64 kTriedUnsaid = 8u << 10; // of those, what roomIn() promises: they need no slot
 constexpr u64 kShortAnew = 10 * kSecond;
 constexpr u64 kWaitSaidAfter = 1 * kSecond; // a service that is started anew is nothing to speak of

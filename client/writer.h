@@ -1,4 +1,4 @@
-// SpanWriter and FileWriter: bytes become erasure-coded, durable blocks (docs/architecture.md, "How a file is written").
+// FileWriter: bytes become erasure-coded, durable blocks (docs/architecture.md, "How a file is written").
 //
 //   FileWriter writer(client, policy, dir.shard());
 //   CO_TRY_OK(co_await writer.append(bytes));  ...  writer.skip(n) for holes
@@ -15,55 +15,15 @@
 // that slept or was cut off for so long goes on: what it wrote is written anew under another reservation (renew()).
 #pragma once
 
-#include <sys/uio.h>
 #include <deque>
-#include <functional>
 #include <memory>
 #include <span>
-#include "client/client.h"
+#include "client/span_writer.h"
 
 namespace skua::client {
 
-// Reads exactly what `into` takes, from `at` on; called on the coder's thread. The Error names the object.
-using StripeRead = std::function<Result<>(u64 at, std::span<const iovec> into)>;
-
-struct SpanJob; // a span on its way to the services; shared with its tasks
-
-// One span. fill() may be called until room() is 0; then finish(). For whole-span writers (FUSE, edits) too. May be destroyed
-// while finish() waits, which then ends: what is under way with a service is let go on, nothing is begun or waited for any more.
-class SpanWriter {
-public:
-    // `id` gives block ids under its reservation; `policy` is resolved; `offset` in the file.
-    // `length_known`: the span's length if it is known (its scheme is then chosen at once), else 0.
-    SpanWriter(Client& client, NewId id, ContentId content, const Policy& policy, u64 offset, u64 length_known = 0);
-    ~SpanWriter();
-    SpanWriter(SpanWriter&&) noexcept;
-    SpanWriter& operator=(SpanWriter&&) noexcept;
-
-    u64 room() const;
-    u64 filled() const;
-    // Takes up to room() bytes: how many. Starts sending what is whole.
-    std::size_t fill(std::span<const u8> bytes);
-    // The next stripe of so many bytes is read to its place by the client's coder, without a copy: on an empty
-    // writer made with `length_known`, then again and again; not mixed with fill(). 0: use fill(). What read() says
-    // wrong is finish()'s Error.
-    u32 read(const StripeRead& from, u64 at);
-    void complete();                              // nothing follows; idempotent
-    Task<> sealed();                              // waits until no read() is under way or to come
-    bool done() const;                            // finish() would not wait
-    Task<Result<shard::SpanWithProofs>> finish(); // complete(), and waits for the receipts
-
-private:
-    std::shared_ptr<SpanJob> job_;
-};
-
-// A span of its own for these bytes (1 .. maxSpan(policy)).
-Task<Result<shard::SpanWithProofs>> writeSpan(Client& client, NewId id, ContentId content, Policy policy, u64 offset,
-                                              std::span<const u8> bytes);
 // Bytes that a file may keep inline under this (resolved) policy.
 u32 inlineMost(const Policy& policy);
-// The record of a hole.
-shard::SpanWithProofs holeSpan(u64 offset, u64 bytes);
 
 class FileWriter {
 public:
@@ -71,7 +31,6 @@ public:
     FileWriter(Client& client, Policy policy, ShardId shard);
     // Under an id that was taken before, whose content is not used yet.
     FileWriter(Client& client, Policy policy, NewId id);
-    ~FileWriter();
     FileWriter(const FileWriter&) = delete;
 
     Task<Result<>> append(std::span<const u8> bytes);
@@ -91,32 +50,25 @@ public:
     ReservationId reservation() const { return id_.reservation(); }
 
 private:
-    struct Part {                           // in order of offset
-        std::unique_ptr<SpanWriter> writer; // null: a hole, or finished
-        shard::SpanWithProofs span;
-        bool ready = false;
-        u64 budget = 0;
-    };
     Task<Result<>> begin();
     Task<Result<>> put(std::span<const u8> bytes);
+    Task<Result<>> checkSpace();
     Task<Result<>> openSpan(u64 length_known = 0);
-    Task<Result<>> receive(std::size_t in_flight_most);
-    Task<Result<>> settle(std::size_t in_flight_most);
     Task<Result<>> stage(std::size_t keep);
     Task<Result<>> hole(u64 bytes);
     void closeSpan();
-    std::size_t inFlight() const;
+    SpanQueue& queue();
 
     Client& client_;
     Policy policy_;
     ShardId shard_;
     NewId id_;
     bool begun_ = false, streaming_ = false;
-    std::string head_; // while it may still be inline
-    u64 size_ = 0;
-    std::unique_ptr<SpanWriter> current_;
-    u64 currentBudget_ = 0;
-    std::deque<Part> parts_;
+    std::string head_;                          // while it may still be inline
+    u64 size_ = 0, inSpans_ = 0, admitted_ = 0; // inSpans_: without holes; admitted_: of those, checked against claims and quota
+    std::optional<SpanQueue> queue_;            // under id_
+    NewSpanPtr current_;
+    std::deque<NewSpanPtr> parts_;  // in order of offset
     std::vector<SpanRecord> given_; // staged, or with the last finish(): before those in parts_
     u32 staged_ = 0, renewals_ = 0;
     Error failed_;

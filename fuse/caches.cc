@@ -10,6 +10,7 @@ namespace {
 // even if a watch has silently stopped.
 constexpr double kPathTimeout = 0.1;
 constexpr u64 kSizeSinksIn = 100 * kMillisecond;
+constexpr u64 kBetweenFollows = 10 * kMillisecond;
 constexpr std::size_t kMostToExpire = 1'000'000; // further names expire by themselves
 } // namespace
 
@@ -49,16 +50,45 @@ void Caches::forgetAttributes(Node& node) {
     if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
 }
 
+void Caches::follow(const NodePtr& node) {
+    if (node->editors == 0 || node->direct > 0 || node->pending || node->dropped || !mount_.dropPages) return;
+    node->followAgain = true;
+    if (node->following) return;
+    node->following = std::make_shared<Event>();
+    mount_.start(dropOldPages(node));
+}
+
+Task<> Caches::dropOldPages(NodePtr node) {
+    const std::shared_ptr<Event> round = node->following;
+    node->followAgain = false;
+    const u64 changed = node->changed;
+    const auto heard = co_await mount_.refreshNow(node);
+    if (heard && node->changed != changed) node->followAgain = true; // the answer was ignored
+    const Attributes now = node->attributes;
+    if (node->cachedContent != now.content || node->cachedGeneration != now.generation) {
+        const auto dropped = co_await mount_.dropPages(node->ino);
+        if (dropped) node->cachedContent = now.content, node->cachedGeneration = now.generation;
+    }
+    node->following.reset();
+    round->set();
+    Sleep nap(mount_.clock, kBetweenFollows);
+    co_await nap;
+    if (node->followAgain) follow(node);
+    co_return Ok{};
+}
+
 void Caches::drop(Node& node, bool has_no_xattrs) {
     node.heardAt = 0;
     if (!has_no_xattrs) node.bareUntil = 0;
     if (!has_no_xattrs || node.acls.any()) node.acls.until = 0;
     if (mount_.clock.now().value < node.cachedUntil) forgetAttributes(node);
+    if (node.editors > 0 && !node.locks) follow(mount_.nodes.of(node.ino)); // a lock drops old pages by itself
 }
 
 void Caches::changed(const shard::Notice& notice) {
     lastNotice_[notice.inode.shard()] = mount_.nodes.tick();
     if (notice.kind != shard::NoticeKind::kName) {
+        mount_.client.metadata.doubtPolicyOf(notice.inode);
         if (const NodePtr node = mount_.nodes.find(notice.inode)) drop(*node, notice.kind == shard::NoticeKind::kBareInode);
         return;
     }

@@ -26,6 +26,10 @@ public:
     // The kernel asks for the attributes before it uses them again.
     void forgetAttributes(Node& node);
 
+    // The kernel keeps mapped pages, and the pages of a file with uncommitted changes, whatever others commit. A program that
+    // edits the file would write their old bytes back. So this drops them if the file has another generation now.
+    void follow(const NodePtr& node);
+
     void changed(const shard::Notice& notice);
     void missed(ShardId shard);
     // Nodes::tick() of the last notice from this shard.
@@ -38,6 +42,7 @@ private:
     void drop(Node& node, bool has_no_xattrs);
     void expire(const Name& name);
     Task<> tellKernel();
+    Task<> dropOldPages(NodePtr node);
 
     Mount& mount_;
     std::map<ShardId, u64> lastNotice_;

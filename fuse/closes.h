@@ -1,24 +1,41 @@
 // Closes: with durable=fsync, the commits of files whose close() has returned already.
 //
-// A rename must not become visible before the data that it publishes, so such calls wait for the closes that came before them.
+// No change may be committed before a file that was closed earlier, so every change waits for those closes. In a leased directory
+// that takes no time: the file is in the batch, which keeps the order. A close() waits for them only briefly, and its commit does
+// the rest of the waiting. Calls that wait together have no order among themselves, so their commits run side by side.
 #pragma once
 
-#include <set>
+#include <map>
 #include "core/async/sync.h"
 
 namespace skua::fuse {
 
 class Closes {
 public:
-    // Waits while too many are under way. The number is for end().
-    Task<u64> begin() {
-        auto turn = room_.acquire();
-        co_await turn;
-        underWay_.insert(++last_);
-        co_return last_;
+    static constexpr u64 kMostBytes = 64u << 20;
+    struct Turn {
+        u64 number = 0, after = 0; // for end(), and for upTo() before the commit
+    };
+    // Waits longer while too many are under way, too many bytes, or one for 5 s. `bytes`: at most kMostBytes.
+    Task<Turn> begin(Clock& clock, u64 bytes) {
+        const u64 after = last_, patient_until = clock.now().value + kBriefly;
+        for (;;) {
+            const u64 now = clock.now().value;
+            const bool behind =
+                bytes_ + bytes > kMostBytes || (anyUpTo(after) && now > underWay_.begin()->second.since + kLongest);
+            if (!behind && (!anyUpTo(after) || now >= patient_until)) break;
+            auto waiting = ended_.wait(clock, kBriefly);
+            (void)co_await waiting;
+        }
+        bytes_ += bytes;
+        auto room = room_.acquire();
+        co_await room;
+        const Turn turn{++last_, after};
+        underWay_[turn.number] = {clock.now().value, bytes};
+        co_return turn;
     }
     void end(u64 number) {
-        underWay_.erase(number);
+        bytes_ -= underWay_.extract(number).mapped().bytes;
         room_.release();
         ended_.pulse();
     }
@@ -36,9 +53,9 @@ public:
         co_return failure_;
     }
     // Waits for those that have begun so far.
-    Task<> earlier() {
-        const u64 last = last_;
-        while (!underWay_.empty() && *underWay_.begin() <= last) {
+    Task<> earlier() { return upTo(last_); }
+    Task<> upTo(u64 number) {
+        while (anyUpTo(number)) {
             auto waiting = ended_.wait();
             (void)co_await waiting;
         }
@@ -46,10 +63,15 @@ public:
     }
 
 private:
-    static constexpr u64 kMostUnderWay = 256;
+    static constexpr u64 kMostUnderWay = 256, kBriefly = 10 * kMillisecond, kLongest = 5 * kSecond;
+    struct UnderWay {
+        u64 since = 0, bytes = 0;
+    };
+    bool anyUpTo(u64 number) const { return !underWay_.empty() && underWay_.begin()->first <= number; }
+
     Semaphore room_{kMostUnderWay};
-    std::set<u64> underWay_;
-    u64 last_ = 0, failures_ = 0, reported_ = 0;
+    std::map<u64, UnderWay> underWay_;
+    u64 last_ = 0, bytes_ = 0, failures_ = 0, reported_ = 0;
     Error failure_;
     Event ended_;
 };

@@ -52,10 +52,15 @@ void Content::opened(shard::Open::Reply reply) {
 }
 
 bool Content::heard(const Attributes& now) {
-    if (dirty_ || fresh_ || !known_) return false;
+    if (fresh_ || !known_) return false;
     if (now.content == committed_.content && now.generation == committed_.generation) return false;
+    // Appended bytes get their place with the commit, and a content without a base is committed in another way.
+    if (dirty_ && (noBase() || now.size == 0 || appendFrom_)) return false;
+    if (dirty_ && now.content == committed_.content && now.generation < committed_.generation) return false;
     committed_ = now;
-    size_ = kept_ = now.size;
+    kept_ = std::min(now.size, cut_.value_or(now.size));
+    const auto last = overlay_.extents().rbegin();
+    if (!sized_) size_ = std::max(kept_, overlay_.empty() ? 0 : last->first + last->second.length);
     base_.reset();
     return true;
 }
@@ -299,6 +304,7 @@ client::Edit Content::edit(Policy policy) const {
     edit.policy = std::move(policy);
     edit.mtime = mtime_;
     if (unheard()) edit.over = over_;
+    if (known_) edit.known = committed_;
     if (cut_ && !whole_) edit.cut = cut_;
     if (whole_) edit.cut = 0;
     if (sized_ || whole_) edit.size = size_;
@@ -360,12 +366,14 @@ Task<Result<std::optional<Attributes>>> Content::learn() {
     co_return std::optional<Attributes>();
 }
 
-void Content::committed(const Attributes& attributes) {
+void Content::committed(const Attributes& attributes, const std::vector<Patch>& patches) {
     if (stream_ && !stream_->anyInVain()) {
         stream_->stop();
         stream_.reset(); // all of it is in the file
     }
+    const std::shared_ptr<client::FileReader> base = std::move(base_);
     discard();
+    if (base.use_count() == 1 && base->follow(attributes, patches)) base_ = base;
     commits_++;
     fresh_ = false;
     inode_ = attributes.inode; // a new file may have got another id since

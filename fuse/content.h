@@ -41,7 +41,8 @@ public:
     // --- reading -----------------------------------------------------------------------------------------
     // What was just heard of the file. Ignored while there are changes.
     void opened(shard::Open::Reply reply);
-    // The kernel is told these: what is read from now on is as long as they say. True: it was another content until now.
+    // The kernel is told these: what is read from now on is as long as they say, under the changes that were made here. True: it
+    // was another content until now.
     bool heard(const Attributes& now);
     // The base is known afterwards.
     Task<Result<>> ensureBase();
@@ -76,7 +77,8 @@ public:
     void unheardWhole(ContentId sent) { unheardWhole_ = {sent, changes_}; }
     bool anyUnheardWhole() const { return !unheardWhole_.first.none() && unheardWhole_.second == changes_; }
     bool isUnheardWhole(const Attributes& now) const { return anyUnheardWhole() && now.content == unheardWhole_.first; }
-    void committed(const Attributes& attributes); // all of it
+    // All of it. `patches`: if the commit consisted of these, so that the base need not be asked for again.
+    void committed(const Attributes& attributes, const std::vector<Patch>& patches = {});
     // Where its spans go; made when there is a policy and an id.
     std::shared_ptr<Stream>& stream() { return stream_; }
     const Overlay& overlay() const { return overlay_; }

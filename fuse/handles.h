@@ -24,6 +24,7 @@ struct FileHandle {
     std::set<u64> lockOwners; // who asked for fcntl() locks through it and has not closed it
     // Or may have changed it just by opening it.
     bool writes() const { return (flags & O_ACCMODE) != O_RDONLY || (flags & (O_CREAT | O_TRUNC)); }
+    bool edits() const { return (flags & O_ACCMODE) == O_RDWR; }
     bool appends() const { return flags & O_APPEND; }
 };
 

@@ -41,7 +41,6 @@ FileLock nothingOf(const FileLock& lock) {
 
 // With the file's turn.
 Task<Result<>> release(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock range) {
-    co_await mount.closes.earlier(); // the lock may protect other files
     auto written = co_await mount.makeDurable(node);
     const std::vector<FileLock> own = ownLocks(mount, *node, range);
     const bool wrote = std::ranges::any_of(own, [](const FileLock& l) { return l.type == LockType::kExclusive; });

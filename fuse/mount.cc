@@ -11,6 +11,7 @@ namespace skua::fuse {
 namespace {
 constexpr u64 kLookAgain = 50 * kMillisecond; // at callers that were interrupted
 constexpr u64 kHoldEvery = 10 * kMinute;
+constexpr u64 kHoldSoon = 20 * kSecond;        // when space is short, removed files stay for only a minute (shard/reclaim.h)
 constexpr u64 kAccessTimesGrace = 2 * kSecond; // in the end
 constexpr u64 kSoon = 700 * kMillisecond;
 constexpr u64 kSpaceEvery = kMinute;
@@ -66,6 +67,10 @@ Task<Result<>> Mount::heardSoon(AskedPtr& slot, Task<Result<>> (*ask)(Mount&)) {
         asked->since = clock.now();
         tasks_.spawn(askOnce(*this, slot, asked, ask));
     }
+    co_return co_await waitBriefly(asked);
+}
+
+Task<Result<>> Mount::waitBriefly(AskedPtr asked) {
     const u64 end = asked->since.value + kSoon, now = clock.now().value;
     if (now < end) {
         auto waiting = asked->done.wait(clock, end - now);
@@ -76,6 +81,7 @@ Task<Result<>> Mount::heardSoon(AskedPtr& slot, Task<Result<>> (*ask)(Mount&)) {
 
 Task<> Mount::finish(std::shared_ptr<Event> done) {
     stop_.set();
+    client.folds.stop();
     auto told = accessTimes.done().wait(clock, kAccessTimesGrace);
     (void)co_await told;
     // What still asks does so for callers that have gone, or lets go of something: once more, and no longer.
@@ -117,6 +123,7 @@ struct stat Mount::statOf(const Node& node) {
         if (node.content->mtime()) st.st_mtim = client::timeOf(*node.content->mtime());
         st.st_ctim = client::timeOf(std::max(node.attributes.ctime, node.content->changedAt()));
     }
+    st.st_blocks += static_cast<blkcnt_t>((allowance.promised(node) + 511) / 512);
     return st;
 }
 
@@ -262,6 +269,7 @@ void Mount::locksLost(const std::vector<InodeId>& inodes) {
 
 Content& Mount::contentOf(const NodePtr& node) {
     if (!node->content) node->content = std::make_shared<Content>(client, memory, node->id, node->pending);
+    withContent_[node->ino] = node;
     return *node->content;
 }
 
@@ -372,6 +380,7 @@ void Mount::removed(const NodePtr& node) {
     node->heardAt = 0;
     changed(node);
     if (node->attributes.nlink > 0) return;
+    allowance.releaseIfRemoved(*node);
     nodes.unhint(node);
     if (node->handles > 0) {
         node->unlinked = true;
@@ -391,20 +400,40 @@ void Mount::drop(const NodePtr& node) {
     nodes.release(node);
 }
 
+Task<> Mount::holdAll(std::vector<NodePtr> open) {
+    shard::Hold request;
+    for (const NodePtr& node : open) {
+        node->held = true;
+        node->holdDue = clock.now().value + kHoldEvery;
+        request.inodes.push_back(node->id);
+    }
+    const auto held = co_await client.metadata.leases().mutate(groupOf(open[0]->id.shard()), request);
+    if (held) co_return Ok{};
+    log::warn("open files could not be held files={} error={}", open.size(), held.error().message());
+    for (const NodePtr& node : open) node->holdDue = 0;
+    co_return Ok{};
+}
+
 Task<> Mount::renewHolds() {
+    constexpr std::size_t kHeldAtOnce = 1024;
     for (;;) {
-        auto waiting = stop_.wait(clock, kHoldEvery);
+        auto waiting = stop_.wait(clock, kHoldSoon);
         const bool stopped = co_await waiting;
         if (stopped) co_return Ok{};
-        for (const NodePtr& node : nodes.all()) {
+        std::map<ShardId, std::vector<NodePtr>> due;
+        for (const auto& one : std::map(withContent_)) {
+            const NodePtr node = one.second.lock();
             // Where nobody writes any more, or not soon, what was sent still needs a reservation that lives.
-            const std::shared_ptr<Stream> stream = node->content ? node->content->stream() : nullptr;
+            const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
             if (stream && (stream->lapsed() || stream->copies())) tasks_.spawn(pour(node));
-            if (node->handles == 0 || node->directory() || node->pending || node->dropped) continue;
-            node->held = true;
-            auto held = co_await client.metadata.hold(node->id);
-            if (!held) log::warn("hold failed inode={:x} error={}", node->id.value, held.error().message());
+            if (node && !node->locks) caches.follow(node); // the shard sends notices only for 30 s after a look
+            if (!node || node->handles == 0 || node->pending || node->dropped || clock.now().value < node->holdDue) continue;
+            std::vector<NodePtr>& of_shard = due[node->id.shard()];
+            of_shard.push_back(node);
+            if (of_shard.size() == kHeldAtOnce) tasks_.spawn(holdAll(std::exchange(of_shard, {})));
         }
+        for (auto& of_shard : due)
+            if (!of_shard.second.empty()) tasks_.spawn(holdAll(std::move(of_shard.second)));
     }
 }
 

@@ -9,6 +9,7 @@
 #include <functional>
 #include "client/client.h"
 #include "fuse/access_times.h"
+#include "fuse/allowance.h"
 #include "fuse/caches.h"
 #include "fuse/closes.h"
 #include "fuse/handles.h"
@@ -62,8 +63,10 @@ public:
     };
     using AskedPtr = std::shared_ptr<Asked>;
     Task<Result<>> heardSoon(AskedPtr& asked, Task<Result<>> (*ask)(Mount&));
+    Task<Result<>> waitBriefly(AskedPtr asked);
     static Task<Result<>> learnSpace(Mount& mount);
     AskedPtr spaceAsked, rootAsked;
+    std::map<InodeId, AskedPtr> quotaAsked; // by directory
     struct statvfs space{};
     bool spaceKnown = false;
 
@@ -101,10 +104,11 @@ public:
     void drop(const NodePtr& node);
 
     // --- contents (publish.cc) --------------------------------------------------------------------------------
+    Task<Policy> policyFor(NodePtr node);
     Content& contentOf(const NodePtr& node);
     // With the lock. Afterwards everybody sees what was written; the error also stays in node->failed.
     Task<Result<>> publishLocked(NodePtr node);
-    Task<Result<>> publish(NodePtr node);
+    Task<Result<>> publish(NodePtr node); // after files that were closed earlier
     // The same, and it waits for what was decided under leases (client/leases.h), which publish() may leave for later.
     Task<Result<>> makeDurable(NodePtr node);
     // The same for what is pending in a directory; the first error.
@@ -139,6 +143,7 @@ public:
     Caches caches{*this};
     Losses losses;
     AccessTimes accessTimes{*this, stop_};
+    Allowance allowance{*this, stop_};
     LockWaits lockWaits;
 
 private:
@@ -150,7 +155,6 @@ private:
     Task<Result<>> commitWhole(NodePtr node, Policy policy, bool unconditionally);
     Task<Result<>> prepareStream(NodePtr node);
     void renewIds(const NodePtr& node, ShardId shard);
-    Task<Policy> policyFor(NodePtr node);
     static Task<> feed(std::shared_ptr<Content> content, std::shared_ptr<Stream> stream);
     void giveBack(Content& content); // what was stored in vain
     static Task<> askOnce(Mount& mount, AskedPtr& slot, AskedPtr asked, Task<Result<>> (*ask)(Mount&));
@@ -159,6 +163,7 @@ private:
     Task<Result<bool>> arrivedUnheard(NodePtr node);
     Task<> watchInterrupted();
     Task<> renewHolds();
+    Task<> holdAll(std::vector<NodePtr> open); // of one shard
     struct Turns;
     Task<> commitInTurn(NodePtr node, Turns& turns);
     void decisionLost(const shard::Decision& decision, const Error& why);
@@ -167,6 +172,7 @@ private:
 
     TaskGroup tasks_;
     std::vector<std::shared_ptr<Request::InFlight>> interrupted_;
+    std::map<u64, std::weak_ptr<Node>> withContent_; // by the kernel's number; these are few among all nodes
     bool watching_ = false;
     Event stop_;
 };

@@ -30,8 +30,11 @@ struct Node {
     u64 ino = 0; // the kernel's
     InodeId id;  // the servers'; another one if a name of ours turned out to be taken
     u64 lookups = 0;
-    u32 handles = 0;       // open files and directories
-    u32 direct = 0;        // of them: whose reads and writes go past the kernel's pages
+    u32 handles = 0;                  // open files and directories
+    u32 direct = 0;                   // of them: whose reads and writes go past the kernel's pages
+    u32 editors = 0;                  // of them: open for reading and writing, so that pages may be mapped and written back
+    std::shared_ptr<Event> following; // set when Caches::follow() has ended; null: it does not run
+    bool followAgain = false;
     Attributes attributes; // last heard, or ours while `pending`
     InodeId dir;           // hint: where it is, as what
     std::string name;
@@ -60,6 +63,7 @@ struct Node {
     bool dropped = false;             // was pending, and removed: never to be committed
     bool unlinked = false;            // its last name was removed here, while it was open
     bool held = false;                // the shard was asked to keep it
+    u64 holdDue = 0;                  // when to ask it again
     client::NewId newId;              // pending
     bool contentUsed = false;         // pending: newId's content went into a commit that failed
     std::vector<shard::Xattr> xattrs; // pending

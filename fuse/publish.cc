@@ -126,6 +126,7 @@ Task<> Mount::pour(NodePtr node) {
 // --- commits -------------------------------------------------------------------------------------------------
 
 Task<Result<>> Mount::publish(NodePtr node) {
+    co_await closes.earlier();
     auto turn = node->lock.acquire();
     co_await turn;
     Locked locked(node);
@@ -144,6 +145,7 @@ Task<Result<>> Mount::publishLocked(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     const bool dirty = content && content->dirty();
     if (!node->pending && !dirty && !node->anyDeferred()) co_return Ok{};
+    const shard::Amount growth{growthOf(*node), node->pending};
     Result<> done = Ok{};
     for (int attempt = 0;; attempt++) {
         done = Ok{};
@@ -161,6 +163,7 @@ Task<Result<>> Mount::publishLocked(NodePtr node) {
     }
     changedHere(node);
     if (done) {
+        client.metadata.quotas().used(client.metadata.lastPolicyOf(node->dir).quota_root, growth);
         node->failed = Error();
         if (content) giveBack(*content);
         co_return done;
@@ -311,11 +314,11 @@ Task<Result<>> Mount::commitExisting(NodePtr node) {
     }
     const Attributes before = content->committed() ? *content->committed() : Attributes();
     std::optional<Attributes> all;
+    client::Sent sent;
     if (content->unheard()) { CO_TRY(all, co_await content->learn()); }
     if (!all) {
         CO_TRY_OK(co_await content->restore());
         client::Edit edit = content->edit(policy);
-        client::Sent sent;
         auto edited = co_await client::editFile(client, std::move(edit), &sent);
         if ((edited.code() == Code::OutcomeUnknown && sent.generation.value != 0) || (!edited && sent.begun))
             content->unheard(sent);
@@ -325,13 +328,15 @@ Task<Result<>> Mount::commitExisting(NodePtr node) {
     // The kernel's pages are right if nobody else's change came in between.
     const bool only_ours = node->cachedContent == before.content && node->cachedGeneration == before.generation &&
                            now.content == before.content && now.generation.value == before.generation.value + 1;
-    content->committed(now);
+    content->committed(now, sent.patches);
     node->incomplete = Error();
     node->deferred.mtime.reset(); // older than what was written
     heardNow(node, now);
     if (only_ours) {
         node->cachedGeneration = now.generation;
         node->resized = false;
+    } else if (!node->locks) {
+        caches.follow(node);
     }
     co_return Ok{};
 }
@@ -422,6 +427,7 @@ void Mount::forgetContent(const NodePtr& node) {
     node->content->discard();
     giveBack(*node->content);
     node->content.reset();
+    withContent_.erase(node->ino);
 }
 
 // --- closing --------------------------------------------------------------------------------------------------
@@ -450,11 +456,13 @@ Task<> Mount::closed(NodePtr node, bool commit) {
     if ((lost || node->lostBytes.code != Code::Ok) && !node->told) losses.add(nodes.pathOf(node));
     node->lostBytes = Error();
     if (node->pending) drop(node);
+    allowance.releaseIfRemoved(*node);
     forgetContent(node);
     node->failed = Error();
     node->exclusive = false;
     node->deferred = shard::SetAttr();
-    if (node->unlinked && node->held) {
+    if (node->held) {
+        node->holdDue = 0;
         node->held = false;
         (void)co_await client.metadata.hold(node->id, true);
     }

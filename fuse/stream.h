@@ -18,11 +18,11 @@
 
 namespace skua::fuse {
 
-class Stream {
+class Stream final : client::SpanSource {
 public:
     // The overlay outlives it. `policy` is resolved; `content` is under id's reservation.
     Stream(client::Client& client, const Overlay& overlay, Policy policy, client::NewId id, ContentId content);
-    ~Stream();
+    ~Stream() override;
     Stream(const Stream&) = delete;
 
     const client::NewId& id() const { return id_; }
@@ -62,28 +62,17 @@ public:
 private:
     class Sent;
     struct Part {
-        std::unique_ptr<client::SpanWriter> writer; // null: ready, or void
-        shard::SpanWithProofs span;
-        u64 filled = 0, budget = 0;
-        bool complete = false, ready = false, bad = false, gone = false; // gone: from memory
+        client::NewSpanPtr span; // null: skipped
+        u64 filled = 0;
+        bool bad() const { return !span || span->failed(); }
+        bool ready() const { return span && span->made; }
     };
-    using PartPtr = std::shared_ptr<Part>;
-    struct Parts {
-        std::vector<PartPtr> all;
-        std::size_t settled = 0; // those before are ready, or bad
-    };
-    Task<Result<>> settle(std::size_t in_flight_most);
-    Task<Result<>> settleParts(Parts& parts, std::size_t in_flight_most);
-    Task<Result<>> rewrite(u64 from, u64 to, Parts& into);
-    Task<Result<>> writeRun(u64 from, u64 to, Parts& into);
-    Task<Result<>> takeBudget(Parts& parts, u64& budget);
+    Task<Result<client::Run>> runAt(u64 offset) override;
+    Task<Result<std::vector<Buffer>>> read(u64 from, u64 to) override;
+    Task<> fill(u64 index, u64 bytes);
+    Task<> completeBegun(u64 size);
     Task<Result<>> stage(std::vector<shard::SpanWithProofs>& spans);
-    void giveBudget(Part& part);
-    void fillFromOverlay(client::SpanWriter& writer, u64 from, u64 to); // nothing of it is sent
-    bool anySent(u64 from, u64 to) const;                               // elsewhere than here, by an earlier stream
-    Task<Result<std::vector<Buffer>>> bytesOf(u64 from, u64 to);
-    Task<Result<>> fillFromAnywhere(client::SpanWriter& writer, u64 from, u64 to);
-    void fillZeros(client::SpanWriter& writer, u64 bytes);
+    bool anySent(u64 from, u64 to) const; // elsewhere than here, by an earlier stream
 
     client::Client& client_;
     const Overlay& overlay_;
@@ -91,11 +80,11 @@ private:
     const client::NewId id_;
     const ContentId content_;
     const u64 span_; // bytes of a full one
-    Parts parts_;
+    client::SpanQueue queue_;
+    std::vector<Part> parts_;
     u64 sent_ = 0, kept_ = 0; // kept_: the first part that may still be in memory
     bool feeding_ = false, stopping_ = false, sequential_ = true, keyRefused_ = false, copies_ = false;
     u32 staged_ = 0;
-    std::vector<u8> zeros_;
     std::shared_ptr<Sent> sentSource_;
     Event progress_;
 };

@@ -8,10 +8,12 @@ namespace skua::raft {
 
 namespace {
 constexpr u64 kAnnounceNs = 5 * kSecond;
-constexpr u64 kSoonNs = 500 * kMillisecond; // while the level rises, and until the registry knows this process
+constexpr u64 kSoonNs = 200 * kMillisecond;  // while the level rises, and until the registry knows this process
+constexpr u64 kJustStartedNs = 10 * kSecond; // a new cluster should have its level before the first programs use it
 } // namespace
 
 Task<> ClusterLevel::follow(Server& server) {
+    const Monotonic settled{ring_.now().value + kJustStartedNs};
     while (true) {
         bool soon = presence_.id().value == 0;
         if (!soon) {
@@ -30,7 +32,7 @@ Task<> ClusterLevel::follow(Server& server) {
                 const bool rises =
                     told->ready < std::max(told->level, self.format) || (self.groups != 0 && self.groups < told->ready);
                 soon = co_await take(*told);
-                soon = soon || rises;
+                soon = soon || rises || (told->ready < kLevel && ring_.now() < settled);
             }
         }
         Sleep nap(ring_, toNextMultiple(ring_.now(), soon ? kSoonNs : kAnnounceNs));

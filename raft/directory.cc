@@ -74,7 +74,9 @@ Task<> followMap(Clock& clock, net::GroupCaller& caller, Directory& directory, c
         get.since = directory.map().version;
         get.wait = get.since != registry::MapVersion{};
         auto reply = co_await caller.query(kRegistryGroup, get, get.wait);
-        if (reply && reply->map && directory.install(*reply->map, reply->disks)) continue;
+        const bool installed = reply && reply->map && directory.install(*reply->map, reply->disks);
+        if (reply && directory.hinted && (installed || !reply->map)) directory.hinted(reply->disks);
+        if (installed) continue;
         Sleep nap(clock, reply && !reply->map ? 10 * kMillisecond : 500 * kMillisecond);
         co_await nap;
     }

@@ -28,6 +28,8 @@ public:
     Event& changed() { return changed_; }
     // Told of every map that is installed. If the disk with the highest id was removed, this map has a row that says so.
     std::function<void(const registry::ClusterMap&)> installed;
+    // Told what the disks have reported, with each answer of the registry.
+    std::function<void(const std::vector<registry::DiskHint>&)> hinted;
 
 private:
     Addresses registry_;

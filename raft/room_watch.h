@@ -52,6 +52,11 @@ public:
           reserve_(folder.reservePath()),
           segmentBytes_(segment_bytes) {}
 
+    // Less than four times `least` is free: a fifth of the file system, or 4 GiB.
+    bool tight() const {
+        const Room room = roomOf(dir_, segmentBytes_);
+        return room.free < 4 * room.least;
+    }
     bool folderLost() const { return !lost_.empty(); }
     // For ever; `changed` is pulsed when it has become low or has not been so any more.
     Task<> watch(Server& server, SegmentLog& log, store::KvRocksdb& rows, Event& changed);

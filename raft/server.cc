@@ -96,6 +96,7 @@ void Server::arrive(u64 token, const From& from, std::string_view body, Effects&
     const StateMachine& machine = g->rows().machine();
     if (!from.server && !request.body.value.empty() && !machine.clientsMayAsk(request.body.value))
         return replies.give(token, {}, net::needsClusterKey(), {}, out);
+    if (!from.server && from.protocol < kProtocol) g->rows().machine().sawOlderClient(from.protocol);
     // It would get groups whose rows and log it misreads.
     const u32 level = g->rows().level();
     if (request.group == kRegistryGroup && from.protocol < level && net::isOneOf<registry::Register>(request.body.value))

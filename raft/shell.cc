@@ -86,6 +86,7 @@ public:
           level_(ring, offload_, registrar_, presence_, dir_),
           map_(ring, offload_, dir_) {
         directory_.installed = role_.mapped;
+        if (role_.hinted) directory_.hinted = [this](const auto& disks) { role_.hinted(disks, room_.tight()); };
     }
 
     Result<> open() {

@@ -34,6 +34,8 @@ struct HostRole {
     u32 (*answerLevel)(u8 tag, std::string_view answer) = nullptr;
     // Told of every map that this process installs; for admit() of its machines.
     std::function<void(const registry::ClusterMap&)> mapped{};
+    // Told every few seconds what the disks of blocks have reported, and whether this server's own disk is filling up.
+    std::function<void(const std::vector<registry::DiskHint>&, bool tight)> hinted{};
     // The registry's own: its group is formatted with this at the start of an empty folder (the cluster's id
     // is filled in). Other groups are made when the registry says so.
     std::optional<registry::RegistryConfig> bootstrap;

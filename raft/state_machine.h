@@ -108,6 +108,8 @@ public:
     virtual bool background(std::string_view) const { return false; }
     // Do idle clients send this read? It does not make an idle group log its age.
     virtual bool routine(std::string_view) const { return false; }
+    // A client of an earlier release has sent a request. This may change only what a leader remembers.
+    virtual void sawOlderClient(u32 /*protocol*/) {}
     // Asked after each request. True: a read that waits may have an answer now, although nothing was applied.
     virtual bool hasNews() { return false; }
     // The leader's check before it proposes, for what depends on more than state (receipts, the map).

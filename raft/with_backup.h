@@ -43,6 +43,7 @@ public:
     bool frees(std::string_view body) const override { return ours(body) || machine_->frees(body); }
     bool clientsMayAsk(std::string_view body) const override { return !ours(body) && machine_->clientsMayAsk(body); }
     bool background(std::string_view body) const override;
+    void sawOlderClient(u32 protocol) override { machine_->sawOlderClient(protocol); }
     bool routine(std::string_view body) const override { return machine_->routine(body); }
     bool hasNews() override { return machine_->hasNews(); }
     Result<> admit(const store::Reader&, Time, const Command&) override;

@@ -63,7 +63,7 @@ void Registry::lead(const store::Reader& r, raft::Time now, raft::Leader& leader
 }
 
 void Registry::raiseLevel(const store::Reader& r, raft::Time now, raft::Leader& leader) {
-    if (now.age.value < levelsAt_.value + kSecond) return;
+    if (now.age.value < levelsAt_.value + (now.level < kLevel ? kSecond / 5 : kSecond)) return;
     levelsAt_ = now.age;
     if (const auto due = levels_.next(r, now.age)) leader.propose(wire::encode(Request{*due}));
 }

@@ -75,8 +75,14 @@ bool Levels::allReady(const store::Reader& r, const Aim& aim, Age now) const {
            std::ranges::all_of(all, [&](const ServerRow& row) { return behind(row, aim, now) == Behind::kNothing; });
 }
 
+u64 Levels::risesAt(const Aim& aim) const {
+    const bool ends_old_clients = aim.row.level < kNewClientsLevel && aim.level >= kNewClientsLevel;
+    return std::max(readyFrom_.value + kRaiseAfter, ends_old_clients ? oldClientsUntil_.value : 0);
+}
+
 std::optional<SetLevel> Levels::next(const store::Reader& r, Age now) {
     const Aim aim = aimOf(r, now);
+    if (std::exchange(sawOldClient_, false)) oldClientsUntil_ = {now.value + kAfterOldClients};
     if (std::exchange(aimedAt_, aim.level) != aim.level) readyFrom_ = {};
     if (!allReady(r, aim, now)) {
         // A restart takes a moment, and is no reason to count from the start.
@@ -91,7 +97,7 @@ std::optional<SetLevel> Levels::next(const store::Reader& r, Age now) {
     u32 had = kOldestLevel;
     for (const auto& [_, server] : servers_) had = std::max(had, server.said.format);
     if (had > aim.row.level) return SetLevel{std::min(had, aim.level), aim.row.ready};
-    if (hold_.held || now.value < readyFrom_.value + kRaiseAfter) return std::nullopt;
+    if (hold_.held || now.value < risesAt(aim)) return std::nullopt;
     return SetLevel{aim.level, aim.row.ready};
 }
 
@@ -121,8 +127,7 @@ GetLevels::Reply Levels::report(const store::Reader& r, Age now) const {
     reply.hold = hold_;
     const bool rises = !aim.folders && reply.newest >= aim.level;
     if (rises && !hold_.held && readyFrom_.value != 0 && allReady(r, aim, now))
-        reply.rises_in_ms =
-            1 + (readyFrom_.value + kRaiseAfter - std::min(now.value, readyFrom_.value + kRaiseAfter)) / kMillisecond;
+        reply.rises_in_ms = 1 + (risesAt(aim) - std::min(now.value, risesAt(aim))) / kMillisecond;
     if (!rises) aim = {aim.row, aim.row.level, true}; // there is no newer release here: who lacks this one's level?
     for (const ServerRow& row : servers(r, now)) {
         ServerLevel one;

@@ -17,6 +17,9 @@
 namespace skua::registry {
 
 inline constexpr u64 kRaiseAfter = 10 * kMinute;
+// From this level on, clients of earlier releases cannot read every file. It begins by itself only a day after the last of them.
+inline constexpr u32 kNewClientsLevel = 5;
+inline constexpr u64 kAfterOldClients = kDay;
 inline constexpr u64 kSilentNs = 15 * kSecond; // servers announce themselves every 5 s
 
 class Levels {
@@ -25,6 +28,8 @@ public:
     void end() { *this = Levels(); }
     // A heartbeat: it is there, whatever its release.
     void beat(ServerId server, Age now) { servers_[server].beat_at = now; }
+    // Every mount asks the registry for its map all the time.
+    void sawClient(u32 protocol) { sawOldClient_ = sawOldClient_ || protocol < kNewClientsLevel; }
     Result<Announce::Reply> announced(const store::Reader& r, const Announce& a, Age now);
     // What is to be proposed now; asked about once a second.
     std::optional<SetLevel> next(const store::Reader& r, Age now);
@@ -50,12 +55,14 @@ private:
     // Those that count: not a server of disks that are all lost for good, or of none, unless it is there.
     std::vector<ServerRow> servers(const store::Reader& r, Age now) const;
     bool allReady(const store::Reader& r, const Aim& aim, Age now) const;
+    u64 risesAt(const Aim& aim) const; // the age at which the level rises by itself
     Age heardAt(ServerId server) const;
     u32 newest() const; // the highest level that a server knows
 
     std::map<ServerId, Server> servers_;
     Hold hold_;
-    Age begunAt_;
+    Age begunAt_, oldClientsUntil_;
+    bool sawOldClient_ = false; // since next() was asked
     u32 aimedAt_ = 0;
     Age readyFrom_, notReadyFrom_; // all servers, for the level aimedAt_; 0: they are not
 };

@@ -113,7 +113,9 @@ Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {
     Moves all;
     all.replicas = std::max<u32>(1, meta.config.replicas);
     all.dead_after_ns = dead_.after_ns ? dead_.after_ns : deadAfter(meta.config.local);
+    std::map<std::string, std::string> racks; // by machine; `skua setup --domain` names them only for block servers
     Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow& row) {
+        if (row.role == ServerRole::kBlocks) racks[machineOf(row)] = row.domain;
         if (row.role == ServerRole::kBlocks || row.role == ServerRole::kMount) return true;
         Host& host = all.hosts[key.id] = {row, now.value - startedAt_.value};
         host.leaving = leaving_.contains(key.id);
@@ -130,6 +132,9 @@ Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {
         for (const GroupId group : heard.leads) all.leaders[group] = key.id;
         return true;
     });
+    for (auto& [_, host] : all.hosts)
+        if (const auto rack = racks.find(machineOf(host.row)); rack != racks.end() && host.row.domain == host.row.name)
+            host.row.domain = rack->second;
     Groups::scan(r, Groups::All{}, [&](const GroupKey& key, const GroupRow& row) {
         all.groups[key.id] = row;
         for (const raft::Member& m : row.members) all.copies[m.server]++;
@@ -172,6 +177,9 @@ void Registry::watchMove(const Moves& all, Age now) {
     } else {
         const char* why = now.value > movedAt_.value + kLongestMoveNs ? "the move takes too long" : all.obstacle(*move_);
         if (!why) return;
+        // The target counts as new again, so that other servers are tried first.
+        if (const auto to = heard_.find(move_->to.server); to != heard_.end() && now.value > movedAt_.value + kLongestMoveNs)
+            to->second.since = to->second.at;
         log::warn("member stays group={} server={} why=\"{}\"", numberOf(move_->group), from, why);
     }
     move_.reset();

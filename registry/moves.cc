@@ -28,11 +28,10 @@ bool isBeingMended(const Moves& all, const GroupRow& group) {
 
 // How often the server shares a failure domain or a machine with the voters that stay.
 u32 sharedRisks(const Moves& all, const GroupRow& group, const raft::Member& from, const ServerRow& server) {
-    const auto machine = [](const ServerRow& s) { return std::string_view(s.address.text).substr(0, s.address.text.rfind(':')); };
     u32 shared = 0;
     for (const raft::Member& m : group.members) {
         const ServerRow& other = all.host(m.server).row;
-        if (m != from) shared += u32{other.domain == server.domain} + u32{machine(other) == machine(server)};
+        if (m != from) shared += u32{other.domain == server.domain} + u32{machineOf(other) == machineOf(server)};
     }
     return shared;
 }
@@ -105,6 +104,8 @@ std::optional<Move> Moves::next() const {
         }
         for (const raft::Member& from : group.members) {
             const Why why = isLost(*this, from.server) ? Why::kLost : host(from.server).leaving ? Why::kLeaving : Why::kSpread;
+            // Processes that start would not find a leader whose address is not in their configuration.
+            if (id == kRegistryGroup && why != Why::kLeaving) continue;
             if ((why == Why::kSpread && !spreads) || !better({why, id, from, {}})) continue;
             if (const auto to = targetFor(*this, group, from, why)) best = Move{why, id, from, *to};
         }
@@ -126,6 +127,8 @@ const char* Moves::obstacle(const Move& move) const {
     if (group.members.size() < replicas || isBeingMended(*this, group)) return "another change of the members goes first";
     if (!safe(move, kGoneNs)) return "other members are silent";
     if (votesIn(group, move.to.server)) return group.members.size() > replicas ? nullptr : "the group needs all its voters";
+    const auto lost = [&](const auto& one) { return isLost(*this, one.first) && host(one.first).row.role == ServerRole::kShard; };
+    if (move.why == Why::kSpread && std::ranges::any_of(copies, lost)) return "the groups of a lost server go first";
     const Host& to = host(move.to.server);
     if (!to.takes || to.silent_ns > kGoneNs || !hasStore(to, move.to)) return "the new server cannot take the group";
     if (move.why == Why::kLost && host(move.from.server).steady_ns > 0) return "the old server is back";
@@ -163,7 +166,7 @@ bool Moves::canSeparate(ServerId id, ServerId with, bool listens) const {
 // The leaders of calm groups have reported their members, so the server is in no group that the map does not show yet.
 std::optional<ReplaceServer> Moves::toForget() const {
     for (const auto& [id, one] : hosts) {
-        if (one.silent_ns <= kForgetNs || copies.contains(id) || one.row.replaced_by.value != 0) continue;
+        if (one.silent_ns <= kForgetNs || copies.contains(id) || one.leaving || one.row.replaced_by.value != 0) continue;
         if (!isCalm(*this, one.row.role, kForgetNs)) continue;
         for (const auto& [group, leader] : leaders)
             if (roleOf(group) == one.row.role) return ReplaceServer{id, leader};

@@ -35,6 +35,7 @@ struct Move {
 };
 
 ServerRole roleOf(GroupId group);
+inline std::string machineOf(const ServerRow& server) { return server.address.text.substr(0, server.address.text.rfind(':')); }
 
 // One look at the cluster. Its functions are pure.
 struct Moves {

@@ -33,6 +33,7 @@ class Registry final : public raft::StateMachine {
 public:
     explicit Registry(DeadSettings dead = {}) : dead_(dead) {}
 
+    void sawOlderClient(u32 protocol) override { levels_.sawClient(protocol); }
     Class classify(std::string_view body) const override;
     bool clientsMayAsk(std::string_view body) const override;
     Result<> admit(const store::Reader& r, raft::Time now, const raft::Command& c) override;

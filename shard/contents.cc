@@ -6,23 +6,13 @@
 #include "core/data/receipt.h"
 #include "shard/expiry.h"
 #include "shard/holds.h"
+#include "shard/patches.h"
 #include "shard/reservations.h"
 #include "shard/small_contents.h"
 #include "shard/span_rows.h"
 #include "shard/totals.h"
 
 namespace skua::shard {
-
-void SpanRowsOf::finish() {
-    for (const auto& [service, difference] : counts_.all()) {
-        if (difference == 0) continue;
-        const OnServiceKey key{service, content_};
-        const auto row = OnServices::get(ctx_.rows, key);
-        const i64 blocks = (row ? row->blocks : 0) + difference;
-        if (blocks > 0) OnServices::put(ctx_.rows, key, {static_cast<u32>(blocks)});
-        else OnServices::erase(ctx_.rows, key);
-    }
-}
 
 namespace contents {
 namespace {
@@ -69,12 +59,15 @@ bool dieALittle(Context& ctx, ContentId content) {
     std::vector<BlockRef> blocks;
     for (const SpanRecord& s : spans) {
         rows.erase(s);
-        addPresent(s, blocks);
+        if (!s.repeats) addPresent(s, blocks);
     }
     rows.finish();
     addGarbage(ctx, blocks);
     if (spans.size() == kSpansPerStep) return true;
-    if (Edited::has(ctx.rows, {content})) Edited::erase(ctx.rows, {content});
+    // Patches go last: a late reader must not get a span without them.
+    const auto edited = Edited::get(ctx.rows, {content});
+    if (edited && edited->patched_pages > 0 && erasePatches(ctx, content)) return true;
+    if (edited) Edited::erase(ctx.rows, {content});
     return false;
 }
 
@@ -129,8 +122,8 @@ Result<> checkProof(const Reading& r, const BlockRef& b, u32 length, const Proof
     return Ok{};
 }
 
-Result<> checkProofs(const Reading& r, const std::vector<SpanWithProofs>& spans) {
-    if (spans.size() > kMaxSpansPerCommit) return Error(Code::Invalid, "too many spans in one request: stage them in batches");
+Result<> checkProofs(const Reading& r, const std::vector<SpanWithProofs>& spans, u32 most_spans) {
+    if (spans.size() > most_spans) return Error(Code::Invalid, "too many spans in one request: stage them in batches");
     for (const SpanWithProofs& s : spans) {
         if (s.proofs.size() != s.span.blocks.size()) return badSpan(s.span, "not one proof per block");
         if (s.span.geometry.hole()) continue;
@@ -146,6 +139,7 @@ Result<> checkProofs(const Reading& r, const std::vector<SpanWithProofs>& spans)
 Result<> checkSpan(ContentId content, ReservationId reservation, const SpanRecord& s) {
     if (s.offset > kMaxFileSize || s.bytes() > kMaxFileSize - s.offset)
         return Error(Code::TooLarge, "a file has at most 2^60 bytes");
+    if (s.partial() || s.skipped != 0 || s.repeats) return badSpan(s, "a new span must show all its bytes");
     if (s.geometry.hole()) {
         if (s.hole_length == 0 || s.length != 0 || !s.blocks.empty() || s.geometry != Geometry{})
             return badSpan(s, "a hole has a hole_length and nothing else");

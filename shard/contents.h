@@ -5,8 +5,8 @@
 //                             └──deadline over──► dying   └──restore: current again
 //
 // Of every content that is not dying: spans in file order cover 0..size exactly (holes are spans too), each
-// block is of this content and referenced once, and the on-service rows count the blocks (service 0: those
-// owed or bad). A block that stops being referenced waits kSafeAge (replaced) or becomes a garbage row.
+// block is of this content and belongs to one span (which may have several rows), and the on-service rows count the blocks
+// (service 0: those owed or bad). A block that stops being referenced waits kSafeAge (replaced) or becomes a garbage row.
 #pragma once
 
 #include "core/data/generation.h"
@@ -26,7 +26,7 @@ inline constexpr u32 kMostGarbage = 4'096; // rows in one TakeGarbage, DoneGarba
 // --- checks -----------------------------------------------------------------------------------------------
 // The leader's, before it proposes: every block that is there has a receipt by its service. Stale: the disk that gave one
 // has appeared on another server since (another incarnation), perhaps as a copy without this block: write it anew.
-Result<> checkProofs(const Reading&, const std::vector<SpanWithProofs>&);
+Result<> checkProofs(const Reading&, const std::vector<SpanWithProofs>&, u32 most_spans = kMaxSpansPerCommit);
 Result<> checkProof(const Reading&, const BlockRef&, u32 length, const Proof&);
 // What a span says for itself: geometry, ids, services, how many blocks are there.
 Result<> checkSpan(ContentId, ReservationId, const SpanRecord&);
@@ -36,8 +36,9 @@ Result<StageSpans::Reply> stage(Context&, const StageSpans&);
 // A whole new content, with what was staged of it, for `inode`: sets its content, generation, size, stored
 // and inline bytes, and leaves the rest. The inode's row is the caller's to store.
 Result<> make(Context&, ReservationId, const NewContent&, Inode& inode);
-// EditContent on `inode`, the same way.
-Result<> edit(Context&, const EditContent&, Inode& inode);
+// EditContent on `inode`, the same way. The reply lacks the attributes.
+Result<EditContent::Reply> edit(Context&, const EditContent&, Inode& inode);
+Result<> fold(Context&, const FoldContent&, Inode& inode);
 
 // --- and goes -------------------------------------------------------------------------------------------------
 // What the inode names now becomes a past content (an empty one just goes). Then give it another.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 #include "core/base/probe.h"
+#include "core/data/geometry.h"
 #include "raft/backup.h"
 #include "shard/contents.h"
 #include "shard/expiry.h"
@@ -30,7 +31,7 @@ void findBlocks(const store::Reader& rows, BlockServiceId service, ContentId con
     std::size_t left = std::min<std::size_t>(wanted.size(), there->blocks);
     SpanRows::scan(rows, ContentPrefix{content}, [&](const SpanKey&, const SpanRecord& s) {
         for (const BlockRef& b : s.blocks) {
-            if (b.service != service || !wanted.contains(b.id)) continue;
+            if (s.repeats || b.service != service || !wanted.contains(b.id)) continue;
             visit(s, b.id);
             left--;
         }
@@ -93,19 +94,45 @@ void reportBad(Context& ctx, BlockServiceId service, const std::vector<BlockId>&
         findBlocks(ctx.rows, service, content, wanted, [&](const SpanRecord& s, const BlockId&) { spans.emplace(s.offset, s); });
         SpanRowsOf rows(ctx, content);
         for (auto& [offset, span] : spans) {
-            rows.erase(span);
+            std::vector<BlockRef> marked = span.blocks;
             u32 good = 0;
             for (const BlockRef& b : span.blocks) good += b.service.value != 0 && !b.bad;
             // Who reports may be wrong: what the content can be read from at all is not given up by hearsay.
-            for (BlockRef& b : span.blocks)
+            for (BlockRef& b : marked)
                 if (b.service == service && wanted.contains(b.id) && !b.bad && (known || good > span.geometry.data)) {
                     b.bad = true;
                     good--;
                 }
-            rows.put(span);
+            rows.setBlocks(span, marked);
         }
         rows.finish();
     }
+}
+
+Result<> replaceBlock(Context& ctx, const ReplaceBlock& op) {
+    auto span = SpanRows::get(ctx.rows, {op.content, op.offset});
+    if (!span || op.index >= span->blocks.size())
+        return Error(Code::NotFound, "no such span or block: it was replaced or removed");
+    const BlockRef& old = span->blocks[op.index];
+    if (old.id != op.old_id) return Error(Code::Conflict, "another block stands there by now");
+    if (op.block.sum != old.sum) return Error(Code::Invalid, "the new block has other bytes than the old one");
+    if (op.block.service.value == 0 || op.block.bad) return Error(Code::Invalid, "the new block is nowhere, or bad");
+    if (op.block.id.content != op.content || op.block.id.reservation != op.reservation)
+        return Error(Code::Invalid, "the new block is not of this content and reservation");
+    for (std::size_t i = 0; i < span->blocks.size(); i++)
+        if (i != op.index && span->blocks[i].service == op.block.service)
+            return Error(Code::Invalid, "another block of the span is on that service");
+    TRY_OK(reservations::use(ctx, op.reservation));
+    TRY_OK(reservations::useBlocks(ctx, op.reservation, op.content, {op.block.id}));
+    SpanRowsOf rows(ctx, op.content);
+    std::vector<BlockRef> replaced;
+    if (old.service.value != 0) replaced.push_back(old);
+    std::vector<BlockRef> blocks = span->blocks;
+    blocks[op.index] = op.block;
+    rows.setBlocks(*span, blocks);
+    rows.finish();
+    letWait(ctx, op.content, replaced, geometry::blockLength(span->geometry, span->length));
+    return Ok{};
 }
 
 } // namespace skua::shard::contents

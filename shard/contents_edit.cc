@@ -1,34 +1,22 @@
-// Editing the current content, and finding spans.
+// Editing and folding the current content.
 //
-//   before   |  A  |   B   |  C  |  hole   |        size
-//   puts           [   X   ]         [ Y ]
-//   after    |  A  |   X   |  C  | h | Y |h|        B waits kSafeAge, then it is garbage
+//   before   |  A  |   B   |     C     |  hole   |        size
+//   puts           [   X   ]   [ Y ]     [ Z ]
+//   after    |  A  |   X   | C | Y | C |h| Z | h |        B waits kSafeAge, then it is garbage
 //
-// A put span takes the place of what it covers wholly; only holes are cut to fit. What is beyond the new size
-// goes; a data span that crosses it must be put again, cut, since its blocks are of its whole length.
+// A put span takes the place of the spans and patches that it covers. What is beyond the new size goes. Blocks are replaced when
+// their last row is gone.
 #include <algorithm>
 #include "core/base/probe.h"
+#include "core/data/geometry.h"
 #include "shard/contents.h"
-#include "shard/expiry.h"
+#include "shard/patches.h"
 #include "shard/reservations.h"
 #include "shard/small_contents.h"
 #include "shard/span_rows.h"
 
 namespace skua::shard::contents {
 namespace {
-
-// The first span that begins in [from, to].
-std::optional<SpanRecord> firstIn(const store::Reader& rows, ContentId content, u64 from, u64 to) {
-    std::optional<SpanRecord> found;
-    SpanRows::scan(
-        rows, ContentPrefix{content},
-        [&](const SpanKey& key, const SpanRecord& s) {
-            if (key.offset <= to) found = s;
-            return false;
-        },
-        SpanKey{content, from});
-    return found;
-}
 
 struct Range {
     u64 from = 0, to = 0;
@@ -62,197 +50,187 @@ bool touch(const store::Reader& rows, ContentId content, Range range, std::map<u
     return touched.size() <= kMostReplaced;
 }
 
-// They stay readable for who has the old generation, then become garbage.
-void letWait(Context& ctx, ContentId content, const std::vector<BlockRef>& blocks) {
-    if (blocks.empty()) return;
-    constexpr std::size_t kPerRow = 128;
-    const Wall since = ctx.now.wall;
-    u32 part = 0;
-    for (std::size_t i = 0; i < blocks.size(); i += kPerRow) {
-        const std::size_t end = std::min(blocks.size(), i + kPerRow);
-        Replaced::put(ctx.rows, {content, since, part++},
-                      {{blocks.begin() + static_cast<i64>(i), blocks.begin() + static_cast<i64>(end)}});
-    }
-    expiry::file(ctx, Due::at(Age{ctx.now.age.value + kSafeAge}), ExpiryKind::kReplacedSpan, content.value, since.value);
-}
+// What an edit or a fold does to the spans of a content.
+struct Reshape {
+    ContentId content;
+    ReservationId reservation;
+    const std::vector<SpanWithProofs>& puts;
+    u64 old_end = 0, new_end = 0; // of the spans
+    bool cuts = false;
+};
 
-Result<> checkPuts(const EditContent& op) {
-    if (op.spans.size() > kMaxSpansPerCommit) return Error(Code::Invalid, "too many spans in one request: edit in steps");
+Result<> checkPuts(const Reshape& change) {
+    if (change.puts.size() > (change.cuts ? kMostSpansPerEdit : kMaxSpansPerCommit))
+        return Error(Code::Invalid, "too many spans in one request: edit in steps");
     u64 end = 0;
-    for (const SpanWithProofs& s : op.spans) {
-        TRY_OK(checkSpan(op.content, op.reservation, s.span));
+    for (const SpanWithProofs& s : change.puts) {
+        TRY_OK(checkSpan(change.content, change.reservation, s.span));
         if (s.span.offset < end) return Error(Code::Invalid, "the spans to put are not in order, or overlap");
         end = s.span.end();
     }
-    if (end > op.size) return Error(Code::Invalid, "a span to put goes beyond the new size");
+    if (end > change.new_end) return Error(Code::Invalid, "a span to put goes beyond the new size");
+    if (change.new_end > change.old_end && !without({change.old_end, change.new_end}, change.puts).empty())
+        return Error(Code::Invalid, "bytes between the old end and the new size are in no span: put a hole");
     return Ok{};
 }
 
-Result<> useNewBlocks(Context& ctx, const EditContent& op) {
+Result<> useNewBlocks(Context& ctx, const Reshape& change) {
     std::vector<BlockId> ids;
-    for (const SpanWithProofs& s : op.spans)
+    for (const SpanWithProofs& s : change.puts)
         for (const BlockRef& b : s.span.blocks)
             if (b.service.value != 0) ids.push_back(b.id);
     if (ids.empty()) return Ok{};
-    TRY_OK(reservations::use(ctx, op.reservation));
-    return reservations::useBlocks(ctx, op.reservation, op.content, ids);
+    TRY_OK(reservations::use(ctx, change.reservation));
+    return reservations::useBlocks(ctx, change.reservation, change.content, ids);
+}
+
+// Each of `gone` was the row that counted its blocks. The first row that still has them takes over; else they are replaced.
+void handOver(Context& ctx, ContentId content, const std::vector<SpanRecord>& gone, SpanRowsOf& rows) {
+    std::vector<BlockRef> replaced;
+    u64 bytes = 0;
+    for (const SpanRecord& old : gone) {
+        std::vector<SpanRecord> left = old.partial() ? rowsOfBlocks(ctx.rows, content, old) : std::vector<SpanRecord>();
+        if (left.empty()) {
+            addPresent(old, replaced);
+            bytes += geometry::storedBytes(old.geometry, old.length);
+            continue;
+        }
+        rows.erase(left.front());
+        left.front().repeats = false;
+        rows.put(left.front());
+    }
+    letWait(ctx, content, replaced, bytes);
+}
+
+// Returns by how many bytes the spans with data have grown, modulo 2^64.
+Result<u64> reshape(Context& ctx, const Reshape& change) {
+    TRY_OK(checkPuts(change));
+    std::map<u64, SpanRecord> touched;
+    bool bounded = touch(ctx.rows, change.content, {change.new_end, change.old_end}, touched);
+    for (const SpanWithProofs& s : change.puts)
+        bounded = bounded && touch(ctx.rows, change.content, {s.span.offset, std::min(s.span.end(), change.old_end)}, touched);
+    if (!bounded) return Error(Code::TooLarge, "replaces too many spans at once: cut the file in steps, or write a new content");
+
+    SpanRowsOf rows(ctx, change.content);
+    std::vector<SpanRecord> gone;
+    for (auto& [offset, old] : touched) {
+        rows.erase(old);
+        const bool has_data = !old.geometry.hole();
+        for (const Range& rest : without({old.offset, std::min(old.end(), change.new_end)}, change.puts)) {
+            if (rest.from >= rest.to) continue;
+            if (has_data && !change.cuts)
+                return Error(Code::Invalid,
+                             "the span at " + std::to_string(offset) + " is covered in part: put all of it, cut at the new size");
+            rows.put(old.cut(rest.from, rest.to));
+            old.repeats = has_data;
+        }
+        if (has_data && !old.repeats) gone.push_back(old);
+    }
+    TRY_OK(useNewBlocks(ctx, change));
+    for (const SpanWithProofs& s : change.puts) rows.put(s.span);
+    handOver(ctx, change.content, gone, rows);
+    rows.finish();
+    return rows.stored();
+}
+
+Error editedMeanwhile() {
+    PROBE("an edit's base is not current any more");
+    return Error(Code::Conflict, "the file was edited meanwhile: read it again and lay your bytes over");
+}
+
+// A recovery may have lost edits, so a number from before it says nothing about the edits after it.
+bool comesBefore(const Context& ctx, Generation earlier, Generation current) {
+    const Generation least = Raised::get(ctx.rows, {}).value_or(RaisedRow{}).least;
+    return earlier <= current && (earlier >= least || current < least);
+}
+
+Generation nextGeneration(const Context& ctx, const Inode& inode) {
+    return std::max(Generation{inode.generation.value + 1}, Raised::get(ctx.rows, {}).value_or(RaisedRow{}).least);
+}
+
+// Appends come by the thousands, so they share one hole.
+void growByHole(Context& ctx, ContentId content, u64 old_size, u64 new_size) {
+    SpanRecord hole;
+    hole.offset = old_size;
+    if (const auto last = old_size > 0 ? spanAt(ctx.rows, content, old_size - 1) : std::nullopt; last && last->geometry.hole())
+        hole.offset = last->offset;
+    hole.hole_length = new_size - hole.offset;
+    SpanRows::put(ctx.rows, {content, hole.offset}, hole);
+}
+
+Result<> patchSmall(Context& ctx, const EditContent& op, u64 size, Inode& inode) {
+    if (size > kMaxInline) return Error(Code::TooLarge, "more inline bytes than 64 KiB: write blocks");
+    TRY(std::optional<Bytes> bytes, small::bytesOf(ctx.rows, inode));
+    bytes->value.resize(size);
+    for (const Patch& patch : op.patches) bytes->value.replace(patch.offset, patch.bytes.value.size(), patch.bytes.value);
+    inode.generation = nextGeneration(ctx, inode);
+    inode.size = inode.stored = size;
+    small::set(ctx, inode, bytes);
+    return Ok{};
+}
+
+Result<EditContent::Reply> editByPatches(Context& ctx, const EditContent& op, Inode& inode) {
+    const u64 size = op.keeps_size ? inode.size : op.size;
+    const bool current = op.base == inode.generation;
+    if (!current && (!op.keeps_size || small::is(inode) || !comesBefore(ctx, op.base, inode.generation)))
+        return editedMeanwhile();
+    PatchesOf patches(ctx, inode);
+    if (!current && !patches.onlyPatchedSince(op.base)) return editedMeanwhile();
+    if (op.inline_bytes || !op.spans.empty() || size < inode.size)
+        return Error(Code::Invalid, "an edit with patches cannot also replace spans or shorten the file");
+    TRY_OK(checkPatches(op.patches, size));
+    if (small::is(inode)) {
+        TRY_OK(patchSmall(ctx, op, size, inode));
+        return EditContent::Reply{};
+    }
+    inode.generation = nextGeneration(ctx, inode);
+    TRY(const u32 fullest, patches.add(op.patches, op.base));
+    if (size > inode.size) growByHole(ctx, op.content, inode.size, size);
+    inode.size = size;
+    patches.finish(0);
+    return EditContent::Reply{{}, patches.pages(), fullest};
 }
 
 } // namespace
 
-std::optional<SpanRecord> spanAt(const store::Reader& rows, ContentId content, u64 offset) {
-    // Rows can be found only forwards. Go back in growing steps until some span begins before or at `offset`.
-    u64 back = 1u << 16, from = 0;
-    std::optional<SpanRecord> best;
-    for (;; back = back > (u64{1} << 60) ? back : back * 4) {
-        from = offset > back ? offset - back : 0;
-        best = firstIn(rows, content, from, offset);
-        if (best || from == 0) break;
-    }
-    if (!best) return std::nullopt;
-    // Then halve, towards the last one that does.
-    u64 low = best->offset + 1, high = offset;
-    while (low <= high) {
-        if (best->end() > offset) break; // spans do not overlap: this is it
-        const u64 middle = low + (high - low) / 2;
-        if (auto s = firstIn(rows, content, middle, high)) {
-            best = std::move(s);
-            low = best->offset + 1;
-        } else {
-            if (middle == low) break;
-            high = middle - 1;
-        }
-    }
-    if (best->end() <= offset) return std::nullopt;
-    return best;
-}
-
-bool readSpans(const store::Reader& rows, ContentId content, u64 from, u32 limit, std::vector<SpanRecord>& to) {
-    const auto first = spanAt(rows, content, from);
-    if (!first) return false;
-    bool more = false;
-    u64 next = first->offset;
-    SpanRows::scan(
-        rows, ContentPrefix{content},
-        [&](const SpanKey&, const SpanRecord& s) {
-            if (s.offset != next) return false; // a dying content: nothing may look like a hole
-            if (to.size() == limit) {
-                more = true;
-                return false;
-            }
-            next = s.end();
-            to.push_back(s);
-            return true;
-        },
-        SpanKey{content, first->offset});
-    return more;
-}
-
-Generation generationOf(const store::Reader& rows, ContentId content) {
-    const auto row = Edited::get(rows, {content});
-    return row ? row->generation : kFirstGeneration;
-}
-
-Result<> edit(Context& ctx, const EditContent& op, Inode& inode) {
-    if (inode.content != op.content || inode.generation != op.base) {
-        PROBE("an edit's base is not current any more");
-        return Error(Code::Conflict, "the file was edited meanwhile: read it again and lay your bytes over");
-    }
+Result<EditContent::Reply> edit(Context& ctx, const EditContent& op, Inode& inode) {
+    if (inode.content != op.content || (op.patches.empty() && inode.generation != op.base)) return editedMeanwhile();
     if (op.size > kMaxFileSize) return Error(Code::TooLarge, "a file has at most 2^60 bytes");
+    if (!op.patches.empty()) return editByPatches(ctx, op, inode);
     if (op.inline_bytes) {
         if (!op.spans.empty()) return Error(Code::Invalid, "inline bytes and spans at once");
         if (op.inline_bytes->value.size() > kMaxInline)
             return Error(Code::TooLarge, "more inline bytes than 64 KiB: write blocks");
         if (op.inline_bytes->value.size() != op.size) return Error(Code::Invalid, "size is not that of the inline bytes");
     }
-    TRY_OK(checkPuts(op));
-    // Old spans cover 0..covered; of the new ones, what is beyond must be put.
     const bool was_small = small::is(inode);
-    const u64 covered = was_small ? 0 : inode.size;
-    if (!op.inline_bytes && op.size > covered && !without({covered, op.size}, op.spans).empty())
-        return Error(Code::Invalid, "bytes between the old end and the new size are in no span: put a hole");
-
-    std::map<u64, SpanRecord> touched;
-    bool bounded = touch(ctx.rows, op.content, {op.inline_bytes ? 0 : op.size, covered}, touched);
-    for (const SpanWithProofs& s : op.spans)
-        bounded = bounded && touch(ctx.rows, op.content, {s.span.offset, std::min(s.span.end(), covered)}, touched);
-    if (!bounded) return Error(Code::TooLarge, "replaces too many spans at once: cut the file in steps, or write a new content");
-
-    SpanRowsOf rows(ctx, op.content);
-    std::vector<BlockRef> replaced;
-    std::vector<SpanRecord> rests; // of holes
-    for (const auto& [offset, old] : touched) {
-        rows.erase(old);
-        addPresent(old, replaced);
-        if (op.inline_bytes) continue;
-        for (const Range& rest : without({old.offset, std::min(old.end(), op.size)}, op.spans)) {
-            if (rest.from >= rest.to) continue;
-            if (!old.geometry.hole())
-                return Error(Code::Invalid,
-                             "the span at " + std::to_string(offset) + " is covered in part: put all of it, cut at the new size");
-            rests.push_back({.offset = rest.from, .hole_length = rest.to - rest.from, .geometry = {}, .blocks = {}});
-        }
-    }
-    TRY_OK(useNewBlocks(ctx, op));
-    for (const SpanRecord& s : rests) rows.put(s);
-    for (const SpanWithProofs& s : op.spans) rows.put(s.span);
-    rows.finish();
-    letWait(ctx, op.content, replaced);
-
-    inode.stored = op.inline_bytes ? op.size : (was_small ? 0 : inode.stored) + rows.stored();
-    inode.generation = std::max(Generation{inode.generation.value + 1}, Raised::get(ctx.rows, {}).value_or(RaisedRow{}).least);
+    const u64 old_end = was_small ? 0 : inode.size, new_end = op.inline_bytes ? 0 : op.size;
+    PatchesOf patches(ctx, inode);
+    const Reshape change{op.content, op.reservation, op.spans, old_end, new_end, op.cuts || patches.any()};
+    TRY(const u64 more, reshape(ctx, change));
+    inode.generation = nextGeneration(ctx, inode);
     inode.size = op.size;
-    // Who asks for spans names the generation; of bytes that are inline nobody does.
-    if (!op.inline_bytes || !was_small) Edited::put(ctx.rows, {op.content}, {inode.generation});
+    for (const SpanWithProofs& s : op.spans) patches.remove(s.span.offset, s.span.end(), inode.generation);
+    patches.remove(new_end, old_end, inode.generation);
+    patches.reshaped();
+    // Readers of spans name the generation; readers of inline bytes do not.
+    if (!op.inline_bytes || !was_small) patches.finish(more);
+    if (op.inline_bytes) inode.stored = op.size;
     small::set(ctx, inode, op.inline_bytes);
-    return Ok{};
+    return EditContent::Reply{};
 }
 
-// --- one block of a span is another one from now on -----------------------------------------------------------
-
-Result<> replaceBlock(Context& ctx, const ReplaceBlock& op) {
-    auto span = SpanRows::get(ctx.rows, {op.content, op.offset});
-    if (!span || op.index >= span->blocks.size())
-        return Error(Code::NotFound, "no such span or block: it was replaced or removed");
-    BlockRef& old = span->blocks[op.index];
-    if (old.id != op.old_id) return Error(Code::Conflict, "another block stands there by now");
-    if (op.block.sum != old.sum) return Error(Code::Invalid, "the new block has other bytes than the old one");
-    if (op.block.service.value == 0 || op.block.bad) return Error(Code::Invalid, "the new block is nowhere, or bad");
-    if (op.block.id.content != op.content || op.block.id.reservation != op.reservation)
-        return Error(Code::Invalid, "the new block is not of this content and reservation");
-    for (std::size_t i = 0; i < span->blocks.size(); i++)
-        if (i != op.index && span->blocks[i].service == op.block.service)
-            return Error(Code::Invalid, "another block of the span is on that service");
-    TRY_OK(reservations::use(ctx, op.reservation));
-    TRY_OK(reservations::useBlocks(ctx, op.reservation, op.content, {op.block.id}));
-    SpanRowsOf rows(ctx, op.content);
-    rows.erase(*span);
-    std::vector<BlockRef> replaced;
-    if (old.service.value != 0) replaced.push_back(old);
-    old = op.block;
-    rows.put(*span);
-    rows.finish();
-    letWait(ctx, op.content, replaced);
+Result<> fold(Context& ctx, const FoldContent& op, Inode& inode) {
+    if (op.spans.empty()) return Error(Code::Invalid, "a fold needs spans");
+    if (inode.content != op.content || small::is(inode) || !comesBefore(ctx, op.seen, inode.generation)) return editedMeanwhile();
+    PatchesOf patches(ctx, inode);
+    if (!patches.onlyPatchedSince(op.seen, op.spans.front().span.offset, op.spans.back().span.end())) return editedMeanwhile();
+    const Reshape change{op.content, op.reservation, op.spans, inode.size, inode.size, true};
+    TRY(const u64 more, reshape(ctx, change));
+    for (const SpanWithProofs& s : op.spans) patches.remove(s.span.offset, s.span.end(), op.seen);
+    patches.folded(op.seen);
+    patches.finish(more);
     return Ok{};
 }
 
 } // namespace skua::shard::contents
-
-namespace skua::shard::expiry {
-
-template <>
-void expire<ExpiryKind::kReplacedSpan>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    constexpr std::size_t kRowsPerStep = 4;
-    std::vector<std::pair<ReplacedKey, ReplacedRow>> found;
-    Replaced::scan(ctx.rows, ReplacedPrefix{{key.id}, {key.extra}}, [&](const ReplacedKey& at, const ReplacedRow& row) {
-        found.emplace_back(at, row);
-        return found.size() < kRowsPerStep;
-    });
-    for (const auto& [at, row] : found) {
-        Replaced::erase(ctx.rows, at);
-        contents::addGarbage(ctx, row.blocks);
-    }
-    if (found.size() == kRowsPerStep) file(ctx, Due::at(ctx.now.age), ExpiryKind::kReplacedSpan, key.id, key.extra);
-}
-
-} // namespace skua::shard::expiry

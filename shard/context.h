@@ -9,7 +9,8 @@
 
 namespace skua::shard {
 
-inline constexpr u64 kSafeAge = 30 * kMinute; // nothing that was visible is purged earlier
+inline constexpr u64 kSafeAge = 30 * kMinute; // nothing that was visible is purged earlier, unless space is short
+inline constexpr u64 kShortSafeAge = kMinute; // if it is (reclaim.h)
 inline constexpr u64 kDefaultRetention = 7 * kDay;
 inline constexpr u64 kHoldFor = 30 * kMinute;
 inline constexpr u64 kAnswerAtMost = 1 * kSecond; // an answer waits for another shard this long
@@ -21,7 +22,7 @@ struct Reading {
     bool server = false;
     const ShardConfig& config;
     const net::Keys& keys;
-    const Disks* disks = nullptr; // admit() on a leader; else null
+    const Disks* disks = nullptr; // on a leader; null in apply()
 };
 
 struct Context {
@@ -37,6 +38,7 @@ struct Context {
     std::vector<ShardId> sent;           // shards that got a new outbox row
     bool filed = false;                  // something is to be done later: perhaps earlier than all before
     Wall decided{};                      // in a batch: when the client decided this operation
+    bool hurried = false;                // kShortSafeAge applies
 
     // The time that inodes get. Past versions and their retention always use the entry's time.
     Wall stamp() const { return decided == Wall{} ? now.wall : decided; }

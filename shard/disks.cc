@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include "core/data/geometry.h"
+#include "core/data/placement.h"
 
 namespace skua::shard {
 
@@ -23,6 +25,33 @@ void Disks::install(const registry::ClusterMap& map) {
     }
     if (changes_ == 0 || now != disks_) changes_++;
     disks_ = std::move(now);
+    policy_ = map.policy;
+}
+
+// Pressure ends retention, so only disks that say they are full may cause it. Silent, dead and draining ones must not.
+void Disks::hear(const std::vector<registry::DiskHint>& hints) {
+    reports_++;
+    std::vector<u64> free, size; // by failure domain
+    std::size_t heard = 0, expected = 0;
+    for (const registry::DiskHint& hint : hints) {
+        expected += state(hint.id) != registry::DiskState::kRemoved;
+        if (!takesBlocks(hint.id) || !hint.up || hint.free + hint.used == 0) continue;
+        heard++;
+        free.resize(std::max<std::size_t>(free.size(), domain(hint.id) + 1));
+        size.resize(free.size());
+        free[domain(hint.id)] += hint.free;
+        size[domain(hint.id)] += hint.free + hint.used;
+    }
+    const u32 span = geometry::maxSpan(policy_);
+    const Geometry g = geometry::choose(policy_, span);
+    const u32 least = std::min<u32>(g.blocks(), g.data + 1u);
+    const u64 room = roomPerBlock(free, g.blocks(), least) * g.data;
+    capacity_ = roomPerBlock(size, g.blocks(), least) * g.data;
+    const u64 full_below = std::max<u64>(capacity_ / (pressure_ == Pressure::kFull ? 10 : 100), 2 * u64{span});
+    if (room >= capacity_ / 4) pressure_ = Pressure::kNone;
+    else if (heard == expected && room < full_below) pressure_ = Pressure::kFull;
+    else if (heard == expected && room < capacity_ / 20) pressure_ = Pressure::kVeryShort;
+    else pressure_ = Pressure::kShort;
 }
 
 registry::DiskState Disks::state(BlockServiceId disk) const {

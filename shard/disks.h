@@ -16,6 +16,14 @@ enum class Standing : u8 {
     kLost = 2,    // dead or removed
 };
 
+// How much of the disks' space can still be written.
+enum class Pressure : u8 {
+    kNone,
+    kShort,     // less than 25 %
+    kVeryShort, // less than 5 %
+    kFull,      // less than 1 % or one span, and from then on until 10 % are free again
+};
+
 class Disks {
 public:
     void install(const registry::ClusterMap& map);
@@ -34,6 +42,15 @@ public:
     // Those that have a disk that takes blocks; in each a disk of that kind.
     const std::vector<BlockServiceId>& takers() const { return takers_; }
 
+    // Every few seconds: what the disks of the installed map have reported.
+    void hear(const std::vector<registry::DiskHint>& hints);
+    Pressure pressure() const { return pressure_; }
+    u64 capacity() const { return capacity_; } // bytes of files
+    u64 reports() const { return reports_; }   // how often hear() was called
+    // Of this server's own disk.
+    void setMetadataTight(bool tight) { tight_ = tight; }
+    bool metadataIsTight() const { return tight_; }
+
 private:
     struct Disk {
         Incarnation incarnation;
@@ -44,7 +61,10 @@ private:
     std::unordered_map<u32, Disk> disks_; // never iterated
     std::vector<BlockServiceId> takers_;
     BlockServiceId last_; // the highest that a map had
-    u64 changes_ = 0;
+    u64 changes_ = 0, capacity_ = 0, reports_ = 0;
+    Policy policy_;
+    Pressure pressure_{};
+    bool tight_ = false;
 };
 
 } // namespace skua::shard

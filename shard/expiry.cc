@@ -82,12 +82,13 @@ void purge(Context& ctx, u32 limit) {
     rows.insert(rows.end(), std::make_move_iterator(by_wall.begin()), std::make_move_iterator(by_wall.end()));
     if (rows.empty()) return;
     Purged::put(ctx.rows, {}, purged);
-    for (const auto& [key, row] : rows) {
-        // An earlier one of this entry may have taken it away.
-        if (!Expiries::has(ctx.rows, key)) continue;
-        Expiries::erase(ctx.rows, key);
-        run(ctx, key, row);
-    }
+    for (const auto& [key, _] : rows) take(ctx, key);
+}
+
+void take(Context& ctx, const ExpiryKey& key) {
+    if (!Expiries::has(ctx.rows, key)) return;
+    Expiries::erase(ctx.rows, key);
+    run(ctx, key, {});
 }
 
 Fate fateOf(const Context& ctx, const Policy& policy) {

@@ -19,6 +19,8 @@ Earliest earliest(const store::Reader&);
 // Takes at most `limit` due rows off, the oldest first, and does what each says. One call of a handler is
 // bounded work; what is left it files again.
 void purge(Context&, u32 limit);
+// Does what one row says, whether it is due or not. Nothing happens if the row is gone.
+void take(Context&, const ExpiryKey&);
 
 // The handlers; the row is already removed. In the file that owns what is purged.
 template <ExpiryKind kKind>
@@ -58,6 +60,8 @@ struct Fate {
 };
 Fate fateOf(const Context&, const Policy& policy);
 // Files for `purge`; the handler looks at not_before (when due by wall but too young: file at not_before).
-inline bool tooYoung(const Context& ctx, Age not_before) { return ctx.now.age < not_before; }
+inline bool tooYoung(const Context& ctx, Age not_before) {
+    return ctx.now.age.value + (ctx.hurried ? kSafeAge - kShortSafeAge : 0) < not_before.value;
+}
 
 } // namespace skua::shard::expiry

@@ -47,6 +47,7 @@ struct Question {
     bool operator()(const SetContent& op) const { return contentOf(op.inode); }
     bool operator()(const RestoreContent& op) const { return contentOf(op.inode); }
     bool operator()(const EditContent& op) const { return blocksOf(op.content); }
+    bool operator()(const FoldContent& op) const { return blocksOf(op.content); }
     bool operator()(const ReplaceBlock& op) const { return blocksOf(op.content); }
     bool operator()(const Step& op) const {
         if (const auto* remove = std::get_if<RemoveEntry>(&op.action)) return !remove->past || name(remove->dir, remove->name);

@@ -8,6 +8,7 @@
 #include "shard/holds.h"
 #include "shard/locks.h"
 #include "shard/outbox.h"
+#include "shard/quotas.h"
 #include "shard/totals.h"
 
 namespace skua::shard::inodes {
@@ -23,6 +24,14 @@ void addUsage(TotalsRow& totals, const Inode& row, i64 sign) {
     }
     if (S_ISREG(row.mode) && row.nlink > 0) totals.files += sign;
     (row.nlink > 0 ? totals.bytes : totals.past_bytes) += sign * static_cast<i64>(row.stored);
+}
+
+void recount(Context& ctx, const std::optional<Inode>& before, const Inode* after) {
+    TotalsRow difference;
+    if (before) addUsage(difference, *before, -1);
+    if (after) addUsage(difference, *after, 1);
+    totals::add(ctx, difference);
+    quotas::count(ctx, before ? &*before : nullptr, after);
 }
 
 bool keptAlive(const Context& ctx, InodeId id, const Inode& row) {
@@ -53,24 +62,17 @@ Result<Inode> loadOpenDirectory(const ShardConfig& config, const store::Reader& 
 }
 
 void store(Context& ctx, InodeId id, const Inode& row) {
-    TotalsRow difference;
-    if (const auto before = Inodes::get(ctx.rows, {id})) addUsage(difference, *before, -1);
-    addUsage(difference, row, 1);
-    totals::add(ctx, difference);
+    recount(ctx, Inodes::get(ctx.rows, {id}), &row);
     Inodes::put(ctx.rows, {id}, row);
 }
 
 void add(Context& ctx, InodeId id, const Inode& row) {
-    TotalsRow difference;
-    addUsage(difference, row, 1);
-    totals::add(ctx, difference);
+    recount(ctx, std::nullopt, &row);
     Inodes::put(ctx.rows, {id}, row);
 }
 
 void remove(Context& ctx, InodeId id) {
-    TotalsRow difference;
-    if (const auto before = Inodes::get(ctx.rows, {id})) addUsage(difference, *before, -1);
-    totals::add(ctx, difference);
+    recount(ctx, Inodes::get(ctx.rows, {id}), nullptr);
     Inodes::erase(ctx.rows, {id});
 }
 

@@ -37,6 +37,17 @@ void checkNames(const store::Reader& rows, Problems& out) {
         if (!named.contains(key.content)) out.push_back(show(key.content) + " has bytes, and nothing names it");
         return true;
     });
+    std::map<std::pair<ContentId, u64>, i64> uncounted; // pages, by window
+    PatchedPages::scan(rows, OnlyKey{},
+                       [&](const PageKey& key, const PatchedPage&) { return ++uncounted[{key.content, key.window}] > 0; });
+    Windows::scan(rows, OnlyKey{}, [&](const WindowKey& key, const WindowRow& row) {
+        uncounted[{key.content, key.window}] -= row.pages;
+        return true;
+    });
+    for (const auto& [window, pages] : uncounted) {
+        if (!named.contains(window.first)) out.push_back(show(window.first) + " has patches, and nothing names it");
+        if (pages > 0) out.push_back(show(window.first) + " has more patched pages than its window counts");
+    }
     ContentId last;
     SpanRows::scan(rows, OnlyKey{}, [&](const SpanKey& key, const SpanRecord&) {
         if (key.content != last && !named.contains(key.content))

@@ -7,6 +7,7 @@
 #include "core/data/geometry.h"
 #include "shard/contents.h"
 #include "shard/invariants.h"
+#include "shard/patches.h"
 #include "shard/small_contents.h"
 #include "shard/span_rows.h"
 
@@ -29,8 +30,10 @@ struct Unfinished {
     u64 covered = 0, stored = 0;
     u32 spans = 0, entries = 0;
     std::vector<CountOn> on;
-    u64 was = 0, was_too = 0; // of the row; when they change meanwhile, nothing is judged
-    FIELDS(row, next, name, covered, stored, spans, entries, on, was, was_too)
+    u64 was = 0, was_too = 0;           // of the row; when they change meanwhile, nothing is judged
+    u64 patch_bytes = 0, next_page = 0; // `entries` counts the patched pages
+    FIELDS(row, next, name, covered, stored, spans, entries, on, was, was_too, patch_bytes, next_page)
+    GROWN(5, 10)
 };
 struct Place {
     Bytes after; // the cursor behind the row before
@@ -71,6 +74,8 @@ void checkSpanRow(ContentId content, const SpanKey& key, const SpanRecord& s, u6
         return;
     }
     if (!geometry::valid(s.geometry, s.length) || s.blocks.size() != s.geometry.blocks()) bad("no such geometry");
+    if (s.skipped > s.offset || s.skipped + s.bytes() > s.length) bad("shows bytes that its blocks do not have");
+    if (s.repeats) return;
     on.add(s);
     std::set<BlockServiceId> services;
     for (const BlockRef& b : s.blocks) {
@@ -79,6 +84,38 @@ void checkSpanRow(ContentId content, const SpanKey& key, const SpanRecord& s, u6
         if (b.id.content != content) bad(show(b.id) + " is of another content");
         if (!seen.insert(b.id).second) bad(show(b.id) + " is referenced twice");
     }
+}
+
+// Of a row that repeats blocks.
+bool isCounted(const store::Reader& rows, ContentId content, const SpanRecord& s, std::set<BlockId>& seen) {
+    if (std::ranges::all_of(s.blocks, [&](const BlockRef& b) { return b.service.value == 0 || seen.contains(b.id); }))
+        return true;
+    const std::vector<SpanRecord> all = rowsOfBlocks(rows, content, s);
+    for (const BlockRef& b : s.blocks) seen.insert(b.id);
+    return !all.empty() && !all.front().repeats;
+}
+
+// Counts the patches of a content, and checks each page. False: not finished.
+bool checkPages(const store::Reader& rows, ContentId content, u64 size, Step& step, Problems& out) {
+    Unfinished& found = step.unfinished;
+    bool finished = true;
+    const auto visit = [&](const PageKey& key, const PatchedPage& page) {
+        if (!step.spend()) return finished = false;
+        u64 end = key.page * kPage;
+        bool fine = !page.patches.empty() && Windows::has(rows, {content, end / kPatchWindow});
+        for (const Patch& patch : page.patches) {
+            fine = fine && patch.offset >= end && patch.end() <= std::min(size, (key.page + 1) * kPage);
+            end = patch.end();
+            found.patch_bytes += patch.bytes.value.size();
+        }
+        if (!fine) out.push_back(fmt::format("content {}: the patches of page {} are out of place", content.value, key.page));
+        found.entries++;
+        found.next_page = key.page + 1;
+        return true;
+    };
+    PatchedPages::scan(rows, ContentPrefix{content}, visit,
+                       PageKey{content, found.next_page * kPage / kPatchWindow, found.next_page});
+    return finished;
 }
 
 // 5, of blocks that wait to become garbage: `seen` are referenced.
@@ -108,9 +145,11 @@ bool checkContent(const store::Reader& rows, ContentId content, Step& step, Prob
                 return finished = false;
             }
             checkSpanRow(content, key, s, found.covered, seen, on, out);
+            if (s.repeats && !isCounted(rows, content, s, seen))
+                out.push_back(fmt::format("content {} span at {}: no earlier row counts its blocks", content.value, s.offset));
             found.covered = s.end();
             found.spans++;
-            if (!s.geometry.hole()) found.stored += s.length;
+            if (!s.geometry.hole()) found.stored += s.bytes();
             return true;
         },
         SpanKey{content, found.next});
@@ -131,7 +170,11 @@ bool checkContent(const store::Reader& rows, ContentId content, Step& step, Prob
 // A current or past content as the row that names it says it is.
 template <class Row>
 bool checkNamed(const store::Reader& rows, const std::string& who, const Row& row, Step& step, Problems& out) {
-    if (!step.same(row.content.value, row.generation.value)) return true;
+    EditedRow edited;
+    if (row.generation != kFirstGeneration) edited = Edited::get(rows, {row.content}).value_or(edited);
+    // A fold keeps the generation, but removes patches.
+    if (!step.same(row.content.value ^ edited.patch_bytes << 32, row.generation.value)) return true;
+    if (edited.generation != Generation{} && !checkPages(rows, row.content, row.size, step, out)) return false;
     if (!checkContent(rows, row.content, step, out)) return false;
     const Unfinished& c = step.unfinished;
     if (small::is(row)) {
@@ -144,7 +187,11 @@ bool checkNamed(const store::Reader& rows, const std::string& who, const Row& ro
         return true;
     }
     if (c.covered != row.size) out.push_back(fmt::format("{}: spans cover {} of {} bytes", who, c.covered, row.size));
-    if (c.stored != row.stored) out.push_back(fmt::format("{}: {} bytes are stored, the row says {}", who, c.stored, row.stored));
+    if (c.entries != edited.patched_pages || c.patch_bytes != edited.patch_bytes ||
+        (c.entries > 0 && c.stored != edited.span_bytes))
+        out.push_back(who + " has other patches or spans than its content's row counts");
+    const u64 stored = c.entries > 0 ? storedWithPatches(edited, row.size) : c.stored;
+    if (stored != row.stored) out.push_back(fmt::format("{}: {} bytes are stored, the row says {}", who, stored, row.stored));
     if (c.spans != 0 && contents::generationOf(rows, row.content) != row.generation)
         out.push_back(who + " has another generation than its content");
     return true;
@@ -194,7 +241,7 @@ bool checkGarbage(const store::Reader& rows, BlockServiceId service, ContentId c
             step.unfinished.next = key.offset;
             if (!step.spend()) return finished = false;
             for (const BlockRef& b : s.blocks)
-                if (b.service == service && Garbage::has(rows, {service, b.id}))
+                if (!s.repeats && b.service == service && Garbage::has(rows, {service, b.id}))
                     out.push_back(fmt::format("block {}/{}/{} is referenced, and garbage", b.id.content.value,
                                               b.id.reservation.value, b.id.n));
             return true;

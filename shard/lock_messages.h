@@ -44,4 +44,18 @@ struct KeepLocks {
     using Reply = Done;
 };
 
+// The owner of a lock lease: an exclusive fcntl lock on a whole file, under which a client grants such locks by itself for a
+// moment. Other clients get Busy instead of Conflict.
+inline constexpr u64 kLockLease = ~u64{0};
+// Replaces all fcntl locks of the sender on a file: by a lock lease, or the lease by the locks that its programs have.
+struct SwapLocks {
+    MESSAGE(95, SwapLocks)
+    SINCE(5)
+    InodeId inode;
+    Age session;
+    std::vector<FileLock> locks;
+    FIELDS(inode, session, locks)
+    using Reply = SetLock::Reply;
+};
+
 } // namespace skua::shard

@@ -17,6 +17,11 @@ constexpr u64 kFirstSession = 2;          // 0 is none, and 1 one that a client 
 Error lost() { return Error(Code::LockLost, "the shard did not hear from this client for 30 s"); }
 Error taken() { return Error(Code::Conflict, "another program has a lock on this file"); }
 
+Error leased(Code code) {
+    return Error(code, "another mount is granting the locks on this file; it does so for 30 seconds at most");
+}
+bool isLease(const FileLock& lock, raft::Time now) { return lock.owner == kLockLease && now.level >= SwapLocks::kSince; }
+
 // While it lives.
 std::optional<LockSessionRow> sessionOf(const store::Reader& rows, raft::Time now, ClientId client) {
     auto row = LockSessions::get(rows, {client});
@@ -50,6 +55,19 @@ void store(Context& ctx, InodeId inode, std::vector<FileLock> locks) {
     else if (Locks::has(ctx.rows, {inode})) Locks::erase(ctx.rows, {inode});
 }
 
+// The sender's locks among `there` have changed.
+Result<> storeChanged(Context& ctx, Age session, InodeId inode, std::vector<FileLock> there) {
+    if (there.size() > kMostOnAFile) return Error(Code::TooLarge, "a file has at most 4,096 locks");
+    const LockedFileKey file{ctx.client, session, inode};
+    const bool any = std::ranges::any_of(there, [&](const FileLock& l) { return l.client == ctx.client; });
+    if (any != LockedFiles::has(ctx.rows, file)) {
+        if (any) LockedFiles::put(ctx.rows, file, {});
+        else LockedFiles::erase(ctx.rows, file);
+    }
+    store(ctx, inode, std::move(there));
+    return Ok{};
+}
+
 Result<FileLock> checked(ClientId client, InodeId inode, FileLock lock) {
     if (client == ClientId{}) return Error(Code::Invalid, "a lock needs a client");
     if (!inode.isFile()) return Error(Code::Invalid, show(inode) + " is no regular file, and only these are locked here");
@@ -65,8 +83,11 @@ Result<FileLock> checked(ClientId client, InodeId inode, FileLock lock) {
 Result<> admit(const Reading& r, const SetLock& op) {
     TRY(const FileLock wanted, checked(r.client, op.inode, op.lock));
     TRY_OK(checkSession(r.rows, r.now, r.client, op.session));
-    if (wanted.type == LockType::kNone || !findConflict(locksOn(r.rows, r.now, op.inode), wanted)) return Ok{};
-    return taken();
+    if (wanted.type == LockType::kNone) return Ok{};
+    const std::vector<FileLock> there = locksOn(r.rows, r.now, op.inode);
+    const FileLock* holder = findConflict(there, wanted);
+    if (!holder) return Ok{};
+    return isLease(*holder, r.now) ? leased(Code::Busy) : taken();
 }
 
 Result<GetLock::Reply> holder(const Reading& r, const GetLock& op) {
@@ -74,6 +95,7 @@ Result<GetLock::Reply> holder(const Reading& r, const GetLock& op) {
     const std::vector<FileLock> there = locksOn(r.rows, r.now, op.inode);
     GetLock::Reply reply;
     if (const FileLock* holder = findConflict(there, wanted)) reply.holder = *holder;
+    if (reply.holder && isLease(*reply.holder, r.now)) return leased(Code::Busy);
     return reply;
 }
 
@@ -86,9 +108,9 @@ Result<SetLock::Reply> set(Context& ctx, const SetLock& op) {
     const bool releases = wanted.type == LockType::kNone;
     if (releases && !session) return reply;
     std::vector<FileLock> there = locksOn(ctx.rows, ctx.now, op.inode);
-    if (!releases && findConflict(there, wanted)) {
+    if (const FileLock* holder = findConflict(there, wanted); holder && !releases) {
         PROBE("two clients ask for a lock at the same moment");
-        return taken();
+        return isLease(*holder, ctx.now) ? leased(Code::Locked) : taken();
     }
     if (!session) {
         // What an earlier session left behind goes when its time comes: it is filed under that one's beginning.
@@ -100,15 +122,39 @@ Result<SetLock::Reply> set(Context& ctx, const SetLock& op) {
     LockSessions::put(ctx.rows, {ctx.client}, *session);
     reply.session = wanted.session = session->begun;
     setLock(there, wanted);
-    if (there.size() > kMostOnAFile) return Error(Code::TooLarge, "a file has at most 4,096 locks");
-    const LockedFileKey file{ctx.client, session->begun, op.inode};
-    const bool any = std::ranges::any_of(there, [&](const FileLock& l) { return l.client == ctx.client; });
-    if (any != LockedFiles::has(ctx.rows, file)) {
-        if (any) LockedFiles::put(ctx.rows, file, {});
-        else LockedFiles::erase(ctx.rows, file);
-    }
-    store(ctx, op.inode, std::move(there));
+    TRY_OK(storeChanged(ctx, session->begun, op.inode, std::move(there)));
     return reply;
+}
+
+Result<SetLock::Reply> swap(Context& ctx, const SwapLocks& op) {
+    if (op.locks.size() > kMostOnAFile) return Error(Code::TooLarge, "a file has at most 4,096 locks");
+    TRY_OK(keep(ctx, op.session));
+    TRY(const Inode inode, inodes::load(ctx.config, ctx.rows, op.inode));
+    std::vector<FileLock> there = locksOn(ctx.rows, ctx.now, op.inode);
+    std::erase_if(there, [&](const FileLock& l) { return l.client == ctx.client && l.kind == LockKind::kRange; });
+    for (const FileLock& lock : op.locks) {
+        TRY(FileLock wanted, checked(ctx.client, op.inode, lock));
+        if (wanted.kind != LockKind::kRange || wanted.type == LockType::kNone)
+            return Error(Code::Invalid, "only fcntl locks can be swapped");
+        if (findConflict(there, wanted)) return taken();
+        wanted.session = op.session;
+        there.push_back(wanted);
+    }
+    TRY_OK(storeChanged(ctx, op.session, op.inode, std::move(there)));
+    return SetLock::Reply{op.session, inodes::attributesOf(op.inode, inode)};
+}
+
+void Contention::note(InodeId inode, Age now) {
+    constexpr std::size_t kMostFiles = 4096;
+    if (wanted_.size() >= kMostFiles) wanted_.clear();
+    wanted_[inode] = now;
+}
+
+Result<> Contention::admit(const SwapLocks& op, Age now) const {
+    const auto wanted = wanted_.find(op.inode);
+    const bool takes_lease = std::ranges::count(op.locks, kLockLease, &FileLock::owner) > 0;
+    if (takes_lease && wanted != wanted_.end() && now.value < wanted->second.value + kSessionLives) return taken();
+    return Ok{};
 }
 
 Result<> keep(Context& ctx, Age begun) {

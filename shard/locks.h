@@ -6,6 +6,7 @@
 // so that one which has lost its locks cannot write as if it had them. A client keeps to its side in client/file_locks.h.
 #pragma once
 
+#include <map>
 #include "shard/context.h"
 
 namespace skua::shard::locks {
@@ -22,5 +23,16 @@ Result<> keep(Context&, Age session);
 Result<> check(const Context&, Age session);
 // The inode is gone.
 void forget(Context&, InodeId);
+Result<SetLock::Reply> swap(Context&, const SwapLocks&);
+
+// In the leader's memory: files on which a client had to wait for a lock lease. They are not leased for a while.
+class Contention {
+public:
+    void note(InodeId, Age now);
+    Result<> admit(const SwapLocks&, Age now) const;
+
+private:
+    std::map<InodeId, Age> wanted_;
+};
 
 } // namespace skua::shard::locks

@@ -17,5 +17,9 @@ int main(int argc, char** argv) {
     role.answerLevel = wire::RepliesOf<shard::Request>::levelOf;
     role.machine = [disks](GroupId group, const net::Keys& keys) { return shard::machineWithBackup(group, keys, disks); };
     role.mapped = [disks](const registry::ClusterMap& map) { disks->install(map); };
+    role.hinted = [disks](const std::vector<registry::DiskHint>& hints, bool tight) {
+        disks->hear(hints);
+        disks->setMetadataTight(tight);
+    };
     return raft::runHost(options, std::move(role));
 }

@@ -14,6 +14,7 @@
 #include "core/wire/codec.h"
 #include "shard/lock_messages.h"
 #include "shard/repair_messages.h"
+#include "shard/space_messages.h"
 #include "shard/steps.h"
 
 namespace skua::shard {
@@ -123,21 +124,25 @@ struct Open {
         std::vector<SpanRecord> spans; // the first ones
         bool more = false;
         ReadKey read_key{};
-        FIELDS(attributes, inline_bytes, spans, more, read_key)
+        std::vector<Patch> patches{}; // as in Spans
+        FIELDS(attributes, inline_bytes, spans, more, read_key, patches)
+        GROWN(5, 5)
     };
 };
 struct Spans {
     MESSAGE(5, Spans)
     ContentId content;
-    Generation generation; // another one: Stale
+    Generation generation; // Stale, unless only patches came since; the reply includes those
     u64 from = 0;          // file offset
-    u32 limit = 0;
+    u32 limit = 0;         // of spans, and of patched pages (16..256)
     FIELDS(content, generation, from, limit)
     struct Reply {
         std::vector<SpanRecord> spans;
         bool more = false;
         ReadKey read_key{};
-        FIELDS(spans, more, read_key)
+        std::vector<Patch> patches{}; // all that lie over `spans`, in order; the spans are cut where more would follow
+        FIELDS(spans, more, read_key, patches)
+        GROWN(5, 3)
     };
 };
 struct ReadLink {
@@ -277,7 +282,9 @@ struct GetPolicy {
     FIELDS(dir)
     struct Reply {
         Policy own, resolved;
-        FIELDS(own, resolved)
+        bool tight = false; // the shard's disk is filling up, so small files and edits should go to blocks
+        FIELDS(own, resolved, tight)
+        GROWN(5, 2)
     };
 };
 // Counts some rows of those that the totals (Usage) are of, and goes on at the cursor (empty: start, end). The parts are of
@@ -409,7 +416,18 @@ struct SetContent {
         FIELDS(attributes)
     };
 };
-// Puts spans into the current content (or replaces inline bytes); afterwards spans cover 0..size exactly.
+inline constexpr u32 kEditsLevel = 5;            // of patches, partial spans, quotas and claims
+inline constexpr u32 kMostSpansPerEdit = 1'024;  // in an edit that `cuts`, and in a fold
+inline constexpr u32 kMostPagesPerEdit = 64;     // that its patches touch
+inline constexpr u32 kMostPatchedPages = 16'384; // of one content; more are TooLarge
+inline constexpr u64 kPatchWindow = 16u << 20;   // patches are counted and folded in such parts of a file
+struct PatchedWindow {
+    u64 offset = 0;
+    u32 pages = 0;
+    FIELDS(offset, pages)
+};
+// Changes the current content: puts spans into it, lays patches over it, or replaces its inline bytes. Afterwards spans cover
+// 0..size exactly. An edit with patches has no spans and does not shrink the file; the shard adds a hole where it grows.
 struct EditContent {
     MESSAGE(69, EditContent)
     InodeId inode;
@@ -422,13 +440,44 @@ struct EditContent {
     std::optional<Wall> mtime;
     std::optional<u32> mode{}, uid{}, gid{}; // as in SetContent
     std::optional<Wall> atime{};
-    Age locks{}; // as in SetContent
-    FIELDS(inode, reservation, content, base, size, inline_bytes, spans, mtime, mode, uid, gid, atime, locks)
-    GROWN(4, 12)
+    Age locks{};                  // as in SetContent
+    bool cuts = false;            // the spans and the size may cut through spans with data
+    std::vector<Patch> patches{}; // in order, without overlap
+    bool keeps_size = false;      // of patches: `size` is ignored, and later patches of other pages are no Conflict
+    FIELDS(inode, reservation, content, base, size, inline_bytes, spans, mtime, mode, uid, gid, atime, locks, cuts, patches,
+           keeps_size)
+    GROWN(4, 12, 5, 13)
     struct Reply {
         Attributes attributes;
-        FIELDS(attributes)
+        u32 patched_pages = 0;  // after an edit with patches: of the whole content
+        u32 fullest_window = 0; // and of the fullest window that it has patched
+        FIELDS(attributes, patched_pages, fullest_window)
+        GROWN(5, 1)
     };
+};
+// The windows of a content that have patches, in order. NotSupported: the shard has not reached kEditsLevel.
+struct GetPatched {
+    MESSAGE(31, GetPatched)
+    SINCE(5)
+    ContentId content;
+    FIELDS(content)
+    struct Reply {
+        std::vector<PatchedWindow> windows;
+        FIELDS(windows)
+    };
+};
+// Replaces patches by spans that contain them. The file's bytes, times and generation stay, and so do patches after `seen`.
+// Conflict: something other than patches has changed that part of the file since.
+struct FoldContent {
+    MESSAGE(94, FoldContent)
+    SINCE(5)
+    InodeId inode;
+    ReservationId reservation;
+    ContentId content;
+    Generation seen; // the spans contain all edits up to this one
+    std::vector<SpanWithProofs> spans;
+    FIELDS(inode, reservation, content, seen, spans)
+    using Reply = Done;
 };
 struct SetAttr {
     MESSAGE(70, SetAttr)
@@ -792,13 +841,15 @@ struct Delivered {
     using Reply = Done;
 };
 
-using Request = std::variant<Lookup, GetAttr, ReadDir, Open, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
-                             PastContents, ListPast, Fate, ServiceContents, TakeGarbage, Usage, Check, GetPolicy, CheckTotals,
-                             OpenNamed, Endangered, TakeRepairs, GetRepairs, TakeMoves, GetMoves, GetLock, Watch, ReserveIds,
-                             KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr, RemoveXattr,
-                             Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
-                             RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock, ReportBad, DoneGarbage, RetireService,
-                             AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step, Purge, Delivered>;
+using Request =
+    std::variant<Lookup, GetAttr, ReadDir, Open, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions, PastContents,
+                 ListPast, Fate, ServiceContents, TakeGarbage, Usage, Check, GetPolicy, CheckTotals, OpenNamed, Endangered,
+                 TakeRepairs, GetRepairs, TakeMoves, GetMoves, GetLock, Watch, ReserveIds, KeepReservation, StageSpans,
+                 CommitFile, SetContent, EditContent, SetAttr, SetXattr, RemoveXattr, Symlink, MakeNode, Unlink, RenameHere,
+                 LinkHere, MakeDirHere, RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock,
+                 ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
+                 Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
+                 ClaimSpace, FreeSooner>;
 
 // Format's config.
 struct ShardConfig {

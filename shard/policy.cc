@@ -18,6 +18,7 @@ Policy inherit(const Policy& own, const Policy& above) {
     if (p.disk_class.empty()) p.disk_class = above.disk_class;
     if (p.quota_bytes == 0) p.quota_bytes = above.quota_bytes;
     if (p.quota_entries == 0) p.quota_entries = above.quota_entries;
+    if (p.quota_root.none()) p.quota_root = above.quota_root;
     return p;
 }
 
@@ -35,6 +36,11 @@ Result<> checkPolicy(const Policy& p) {
     if (p.inline_most > kMaxInline + 1) return Error(Code::Invalid, "policy: inline is over 64 KiB");
     if (p.disk_class.size() > kMaxClass) return Error(Code::Invalid, "policy: class is over 64 bytes");
     return Ok{};
+}
+
+Result<> checkQuotaRoot(InodeId root, u16 shards) {
+    if (root.none() || (root.isDirectory() && root.shard().value < shards)) return Ok{};
+    return Error(Code::Invalid, "the root of a quota must be a directory of this cluster");
 }
 
 u64 retentionOf(const Policy& p) { return p.retention == 0 ? kDefaultRetention : p.retention - 1; }

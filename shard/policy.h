@@ -10,6 +10,7 @@ namespace skua::shard {
 Policy inherit(const Policy& own, const Policy& above);
 // Invalid with the field that is out of bounds; zero fields are fine.
 Result<> checkPolicy(const Policy&);
+Result<> checkQuotaRoot(InodeId root, u16 shards);
 // In ns; at least 0 (the 30 minutes are age and come on top).
 u64 retentionOf(const Policy&);
 // Bytes that may be inline; 0 is none.

@@ -157,7 +157,7 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
 // Queues the span if somebody can help it.
 void Repairs::note(ContentId content, const SpanRecord& span, const Disks& disks, Tally& tally) {
     const Damage damage = damageOf(span, disks);
-    if (!damage.needsRepair()) return;
+    if (span.repeats || !damage.needsRepair()) return;
     if (!damage.readable(span)) {
         tally.unreadable++;
         return;

@@ -23,7 +23,7 @@ constexpr u64 kErasedNs = kMinute;    // after kSafeAge: the old disk has asked 
 } // namespace
 
 std::optional<u8> movable(const SpanRecord& span, const Disks& disks, BlockServiceId from, BlockServiceId to) {
-    if (damageOf(span, disks).needsRepair()) return std::nullopt;
+    if (span.repeats || damageOf(span, disks).needsRepair()) return std::nullopt;
     std::optional<u8> index;
     for (std::size_t i = 0; i < span.blocks.size(); i++) {
         const BlockServiceId service = span.blocks[i].service;

@@ -7,6 +7,11 @@
 //   v  inode ~until                     PastContentRow          contents.cc
 //   s  content offset                   SpanRecord              contents.cc
 //   B  content                          SmallRow                small_contents.cc
+//   P  content window page              PatchedPage             patches.cc
+//   W  content window                   WindowRow               patches.cc
+//   Q  root shard                       QuotaRow                quotas.cc
+//   C  client                           ClaimRow                ops/claim_space.cc
+//   R                                   ReplacedTotalRow        span_rows.cc
 //   o  service content                  OnService               contents.cc
 //   t  content                          StagedRow               contents.cc
 //   f  content                          EditedRow               contents.cc
@@ -70,9 +75,10 @@ struct Inode {
     std::vector<Xattr> xattrs; // by name
     bool apart = false;        // the current content's bytes are in a SmallRow
     u64 lease = 0;             // of a directory: the session that holds its lease, as long as that session has a row
+    InodeId quota;             // the root of the quota that it counts towards; directories have it in their policy
     FIELDS(mode, uid, gid, nlink, pins, atime, mtime, ctime, birth, size, stored, content, generation, inline_bytes, directory,
-           target, device, xattrs, apart, lease)
-    GROWN(4, 18)
+           target, device, xattrs, apart, lease, quota)
+    GROWN(4, 18, 5, 20)
 };
 struct InodeKey {
     InodeId inode;
@@ -245,9 +251,39 @@ using Garbage = store::Table<'g', GarbageKey, Nothing>;
 // Contents that were edited; all others have their first generation.
 struct EditedRow {
     Generation generation;
-    FIELDS(generation)
+    Generation reshaped{}; // all later edits were patches; 0: `generation` itself was no patch
+    Generation folded{};   // the newest one that a fold has seen
+    u32 patched_pages = 0;
+    u64 patch_bytes = 0, span_bytes = 0; // span_bytes is kept only while there are patches
+    FIELDS(generation, reshaped, folded, patched_pages, patch_bytes, span_bytes)
+    GROWN(5, 1)
+    Generation lastReshaped() const { return reshaped == Generation{} ? generation : reshaped; }
 };
 using Edited = store::Table<'f', ContentKey, EditedRow>;
+
+// Numbers of windows and pages count from the beginning of the file.
+struct WindowKey {
+    ContentId content;
+    u64 window = 0;
+    FIELDS(content, window)
+};
+struct WindowRow {
+    u32 pages = 0;    // that have patches; never 0
+    Generation since; // from this one on, the window has changed only by patches that are still there
+    FIELDS(pages, since)
+};
+using Windows = store::Table<'W', WindowKey, WindowRow>;
+struct PageKey {
+    ContentId content;
+    u64 window = 0, page = 0;
+    FIELDS(content, window, page)
+};
+struct PatchedPage {
+    Generation generation;      // of its last change
+    std::vector<Patch> patches; // within the page, in order, with gaps between them
+    FIELDS(generation, patches)
+};
+using PatchedPages = store::Table<'P', PageKey, PatchedPage>;
 
 // Blocks that an edit or a repair replaced at `since`: they stay readable for kSafeAge, then are garbage.
 struct ReplacedKey {
@@ -263,7 +299,9 @@ struct ReplacedPrefix {
 };
 struct ReplacedRow {
     std::vector<BlockRef> blocks;
-    FIELDS(blocks)
+    u64 bytes = 0; // in part 0: of the blocks of all parts
+    FIELDS(blocks, bytes)
+    GROWN(5, 1)
 };
 using Replaced = store::Table<'d', ReplacedKey, ReplacedRow>;
 
@@ -372,6 +410,32 @@ struct LeaseSessionRow {
 };
 using LeaseSessions = store::Table<'K', LeaseSessionKey, LeaseSessionRow>;
 
+// --- quotas and claims -----------------------------------------------------------------------------------------------
+
+// A shard has the row of its own usage. The root's shard also has those that the others have reported.
+struct QuotaKey {
+    InodeId root;
+    ShardId shard;
+    FIELDS(root, shard)
+};
+struct QuotaRow {
+    Amount used;
+    u64 version = 0; // grows with each change
+    FIELDS(used, version)
+};
+using QuotaRows = store::Table<'Q', QuotaKey, QuotaRow>;
+
+struct ClaimKey {
+    ClientId client;
+    FIELDS(client)
+};
+struct ClaimRow {
+    u64 bytes = 0;
+    Age until;
+    FIELDS(bytes, until)
+};
+using ClaimRows = store::Table<'C', ClaimKey, ClaimRow>;
+
 // --- between shards ------------------------------------------------------------------------------------------------
 
 struct OutboxKey {
@@ -442,6 +506,12 @@ struct PurgedRow {
 };
 using Purged = store::Table<'y', OnlyKey, PurgedRow>;
 using Totals = store::Table<'u', OnlyKey, TotalsRow>;
+struct ReplacedTotalRow {
+    u64 bytes = 0;
+    Age last; // when blocks were last replaced
+    FIELDS(bytes, last)
+};
+using ReplacedTotal = store::Table<'R', OnlyKey, ReplacedTotalRow>;
 // After a recovery: edits give no smaller generation. What a lost edit made of a content may be cached under its number.
 struct RaisedRow {
     Generation least;

@@ -15,6 +15,7 @@ public:
         if (b.service.value == 0 || b.bad) counts_[BlockServiceId{}] += sign;
     }
     void add(const SpanRecord& s, i64 sign = 1) {
+        if (s.repeats) return;
         for (const BlockRef& b : s.blocks) add(b, sign);
     }
     const std::map<BlockServiceId, i64>& all() const { return counts_; }
@@ -31,13 +32,15 @@ public:
     void put(const SpanRecord& s) {
         SpanRows::put(ctx_.rows, {content_, s.offset}, s);
         counts_.add(s);
-        if (!s.geometry.hole()) stored_ += s.length;
+        if (!s.geometry.hole()) stored_ += s.bytes();
     }
     void erase(const SpanRecord& s) {
         SpanRows::erase(ctx_.rows, {content_, s.offset});
         counts_.add(s, -1);
-        if (!s.geometry.hole()) stored_ -= s.length;
+        if (!s.geometry.hole()) stored_ -= s.bytes();
     }
+    // `s` and all other rows of its blocks have these blocks from now on.
+    void setBlocks(const SpanRecord& s, const std::vector<BlockRef>& blocks);
     // Bytes that are stored more than before.
     u64 stored() const { return stored_; } // modulo 2^64
     void finish();
@@ -48,6 +51,11 @@ private:
     ServiceCounts counts_;
     u64 stored_ = 0;
 };
+
+// The rows that show a part of the blocks of `s`, in order.
+std::vector<SpanRecord> rowsOfBlocks(const store::Reader&, ContentId, const SpanRecord& s);
+// No row has these blocks any more. They stay readable for kSafeAge, then become garbage. Call it once in a log entry.
+void letWait(Context&, ContentId, const std::vector<BlockRef>& blocks, u64 bytes);
 
 // The blocks of a span that are somewhere.
 inline void addPresent(const SpanRecord& s, std::vector<BlockRef>& to) {

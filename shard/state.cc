@@ -5,12 +5,14 @@
 #include "core/data/generation.h"
 #include "core/net/rights.h"
 #include "core/wire/level.h"
+#include "raft/backup.h"
 #include "raft/levels.h"
 #include "shard/expiry.h"
 #include "shard/inodes.h"
 #include "shard/leases.h"
 #include "shard/ops/apply.h"
 #include "shard/outbox.h"
+#include "shard/patches.h"
 
 namespace skua::shard {
 
@@ -27,9 +29,12 @@ const Error kNotFormatted(Code::Unavailable, "this shard is not formatted yet");
 const Error kUndecodable(Code::Invalid, "the request does not decode");
 
 template <class Op>
-constexpr bool kServersOnly = std::is_same_v<Op, Deliver> || std::is_same_v<Op, Step>;
+constexpr bool kServersOnly = std::is_same_v<Op, Deliver> || std::is_same_v<Op, Step> || std::is_same_v<Op, ReportQuota>;
 template <class Op>
-constexpr bool kOwn = std::is_same_v<Op, Purge> || std::is_same_v<Op, Delivered>;
+constexpr bool kOwn = std::is_same_v<Op, Purge> || std::is_same_v<Op, Delivered> || std::is_same_v<Op, FreeSooner>;
+template <class Op>
+constexpr bool kUsesQuota = std::is_constructible_v<
+    std::variant<CommitFile, SetContent, EditContent, Symlink, MakeNode, MakeDirHere, Undelete, RestoreContent>, Op>;
 
 template <class Op>
 Result<> checkSender(bool server, bool own) {
@@ -49,6 +54,25 @@ raft::Answer run(Context& ctx, const Op& op) {
     } else {
         return raft::answerOf(shard::apply<Op>(ctx, op));
     }
+}
+
+// Applies the request to a scratch transaction, to see what it would add to its quota.
+template <class Op>
+Result<> admitWithinQuota(QuotaReports& reports, const Reading& r, const Op& op) {
+    if (!reports.inUse()) return Ok{};
+    InodeId root;
+    if constexpr (requires { op.dir; }) root = quotas::rootOf(r.rows, op.dir);
+    else root = quotas::rootOf(r.rows, op.inode);
+    if (root.none()) return Ok{};
+    store::Transaction scratch(r.rows);
+    std::vector<raft::LateAnswer> late;
+    Context ctx{scratch, r.now, r.client, {}, r.server, false, r.config, r.keys, late, {}, {}};
+    if (!shard::apply<Op>(ctx, op)) return Ok{};
+    auto fits = reports.admit(r, scratch, root);
+    // In a sparse file, such patches count as growth until they are folded.
+    if constexpr (std::is_same_v<Op, EditContent>)
+        if (!fits && op.keeps_size && !op.patches.empty() && onlyOverwrite(r.rows, op.content, op.patches)) return Ok{};
+    return fits;
 }
 
 // A mount may cache the answer to this read.
@@ -87,11 +111,12 @@ raft::StateMachine::Class Shard::classify(std::string_view body) const {
 bool Shard::frees(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
     return is(Unlink::kTag, RemoveDirHere::kTag, PurgeNow::kTag, RemoveXattr::kTag, SetPolicy::kTag, KeepReservation::kTag,
-              Hold::kTag, SetLock::kTag, KeepLocks::kTag, EndLeases::kTag) ||
+              Hold::kTag, SetLock::kTag, KeepLocks::kTag, EndLeases::kTag, SwapLocks::kTag, FoldContent::kTag,
+              ClaimSpace::kTag) ||
            (is(CommitBatch::kTag) && onlyFrees(body));
 }
 
-bool Shard::routine(std::string_view body) const { return net::isOneOf<Watch, Usage>(body); }
+bool Shard::routine(std::string_view body) const { return net::isOneOf<Watch, Usage, GetClaims, GetWaiting, GetQuota>(body); }
 
 bool Shard::background(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
@@ -108,11 +133,11 @@ bool Shard::clientsMayAsk(std::string_view body) const {
     }
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
-                        Watch>(body) ||
+                        Watch, GetQuota, GetClaims, GetWaiting, GetPatched>(body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
-                        RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases>(
-               body);
+                        RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases,
+                        FoldContent, SwapLocks, JoinQuota, ClaimSpace>(body);
 }
 
 Result<> Shard::recallLeases(const Reading& reading, const Request& request) {
@@ -146,7 +171,13 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
                 if (leading_ && leading_->writers.several(now.age))
                     return Error(Code::NotSupported,
                                  "several clients write to this shard; ask the coordinator for new directories");
-            return shard::admit<Op>(reading, op);
+            auto admitted = shard::admit<Op>(reading, op);
+            if (!leading_) return admitted;
+            if constexpr (std::is_same_v<Op, SetLock>)
+                if (admitted.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
+            if constexpr (std::is_same_v<Op, SwapLocks>) TRY_OK(leading_->contention.admit(op, now.age));
+            if constexpr (kUsesQuota<Op>) TRY_OK(admitWithinQuota(leading_->quotas, reading, op));
+            return admitted;
         },
         request);
 }
@@ -156,7 +187,7 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
     if (!wire::decode(command.body, request)) return raft::Answer{kUndecodable, {}};
     const ShardConfig* c = config(rows);
     if (!c) return raft::Answer{kNotFormatted, {}};
-    const Reading reading{rows, now, command.client, command.server, *c, keys_};
+    const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get()};
     if (auto unleased = recallLeases(reading, request); !unleased) return raft::Answer{unleased.error(), {}};
     return std::visit(
         [&]<class Op>(const Op& op) -> std::optional<raft::Answer> {
@@ -188,6 +219,8 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
             } else if constexpr (Op::kTag < kFirstLogged) {
                 const auto reply = read<Op>(reading, op);
                 if (leading_) noteLook(leading_->watchers, command.client, op, reply);
+                if constexpr (std::is_same_v<Op, GetLock>)
+                    if (leading_ && reply.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
                 return raft::answerOf(reply);
             } else return raft::Answer{Error(Code::Invalid, "a write is not a read"), {}};
         },
@@ -224,6 +257,7 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
     if (leading_) {
         leading_->changes++;
         if (done) leading_->watchers.wrote(command.client, rows);
+        if (done) leading_->quotas.wrote(rows, c->shard);
         leading_->writers.note(command.client, now.age);
         for (ShardId to : ctx.sent) leading_->sending[to].more = true;
         const bool purged = std::holds_alternative<Purge>(request);
@@ -285,6 +319,7 @@ void Shard::started(const store::Reader& rows, raft::Time now, raft::Leader& lea
     leading_.emplace();
     leading_->watchers = Watchers(leader.random().next());
     leading_->changes = now.wall.value;
+    if (config(rows)) leading_->quotas.started(rows, config_->shard);
     std::vector<std::pair<ShardId, u64>> heads;
     OutboxHeads::scan(rows, OnlyKey{}, [&](const ShardKey& key, const OutboxHead& head) {
         heads.emplace_back(key.shard, head.last);
@@ -309,7 +344,13 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     sendOutbox(rows, now, leader);
     leading_->watchers.forgetOld(now.age);
     for (const u64 token : std::exchange(leading_->expired_leases, {})) leader.propose(wire::encode(Request(EndLeases{token})));
+    if (!config(rows)) return;
+    leading_->quotas.report(rows, config_->shard, now.age, leader, lastToken_);
     if (!disks_) return;
+    // After a restore no block is erased, so giving up past versions would free nothing.
+    if (disks_->pressure() != Pressure::kNone && now.level >= FreeSooner::kSince && !raft::Restored::has(rows, {}))
+        if (auto sooner = leading_->reclaim.look(rows, *disks_, config_->shards, now.age))
+            leader.propose(wire::encode(Request(std::move(*sooner))));
     leading_->repairs.look(rows, *disks_, now.age);
     for (const BlockServiceId disk : leading_->repairs.toRetire(rows, *disks_, now.age))
         leader.propose(wire::encode(Request(RetireService{disk})));
@@ -381,6 +422,7 @@ void Shard::sendOutbox(const store::Reader& rows, raft::Time now, raft::Leader& 
 
 void Shard::heard(const store::Reader&, raft::Time now, u64 token, const Result<std::string>& reply, raft::Leader& leader) {
     if (!leading_) return;
+    leading_->quotas.heard(token, reply, now.age);
     auto call = leading_->calls.find(token);
     if (call == leading_->calls.end()) return;
     const OutboxKey key = call->second;

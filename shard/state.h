@@ -14,6 +14,9 @@
 #include "raft/state_machine.h"
 #include "shard/disks.h"
 #include "shard/expiry.h"
+#include "shard/locks.h"
+#include "shard/quotas.h"
+#include "shard/reclaim.h"
 #include "shard/repairs.h"
 #include "shard/schema.h"
 #include "shard/watchers.h"
@@ -40,6 +43,9 @@ struct Leading {
     // Counts what is applied, from the time at which leading began: no two leaders give the same number to different rows.
     u64 changes = 0;
     Repairs repairs;
+    QuotaReports quotas;
+    Reclaim reclaim;
+    locks::Contention contention;
     Writers writers;
     Watchers watchers;
     bool recalled = false;        // since hasNews() was asked
@@ -65,7 +71,7 @@ public:
     void started(const store::Reader&, raft::Time, raft::Leader&) override;
     void stopped() override;
     void lead(const store::Reader&, raft::Time, raft::Leader&) override;
-    bool busy() const override { return leading_ && leading_->repairs.surveying(); }
+    bool busy() const override { return leading_ && (leading_->repairs.surveying() || leading_->quotas.busy()); }
     void heard(const store::Reader&, raft::Time, u64 token, const Result<std::string>& reply, raft::Leader&) override;
     void format(store::Transaction&, raft::Time, std::string_view config) override;
     void recovered(store::Transaction&) override;

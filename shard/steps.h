@@ -105,7 +105,9 @@ struct SetParent {
 struct AddLink {
     MESSAGE(11, AddLink)
     InodeId inode;
-    FIELDS(inode)
+    InodeId quota{}; // of the directory that gets the name
+    FIELDS(inode, quota)
+    GROWN(5, 1)
     using Reply = Done;
 };
 struct DropLink {

@@ -24,6 +24,7 @@ Next Script<Link>::forward(const Txn& t, const Link& op) {
         case 1: {
             shard::AddLink add;
             add.inode = op.inode;
+            add.quota = t.policy_a.quota_root;
             return Send{op.inode.shard(), add};
         }
         case 2: {
@@ -49,7 +50,9 @@ Next Script<Link>::backward(const Txn& t, const Link& op) {
 }
 
 template <>
-Result<> Script<Link>::took(Txn&, const Link&, const std::string&) {
+Result<> Script<Link>::took(Txn& t, const Link&, const std::string& reply) {
+    if (t.phase != 0) return Ok{};
+    if (const auto locked = replyOf<shard::LockEntry::Reply>(reply)) t.policy_a.quota_root = locked->resolved.quota_root;
     return Ok{};
 }
 

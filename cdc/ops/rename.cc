@@ -95,6 +95,7 @@ Result<> Script<Rename>::took(Txn& t, const Rename& op, const std::string& reply
         TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
         t.there_b = locked.there;
         t.policy_b = locked.resolved;
+        TRY_OK(shard::checkSameQuota(t.policy_a.quota_root, t.policy_b.quota_root));
         if (locked.there.none()) return Ok{};
         if (op.no_replace) return Error::exists(locked.there);
         if (nothingToDo(t, op)) return Ok{};

@@ -82,6 +82,7 @@ Task<Result<>> findMissingOf(Client& client, net::Pool& pool, Scrubbed& s, Conte
         have.service = s.disk.row.id;
         for (const SpanRecord& span : spans->spans) {
             ask.from = span.end();
+            if (span.repeats) continue;
             for (const BlockRef& block : span.blocks)
                 if (block.service == have.service && !block.bad) have.blocks.push_back(block.id);
         }

@@ -138,7 +138,7 @@ Task<Result<>> IoBench::accessPages(u32 stream, Tally& tally) {
         const u64 at = random_.below(largeSize() / kPage) * kPage;
         if (random_.below(100) < kWritePercent) {
             edit.pieces = {{at, bytes_.slice(random_.below(kLargeOperation / kPage) * kPage, kPage)}};
-            CO_TRY_OK(co_await client::editFile(writer_.client, edit));
+            CO_TRY(edit.known, co_await client::editFile(writer_.client, edit));
             file.reset(); // the next read must see the edit
             continue;
         }

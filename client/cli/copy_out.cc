@@ -63,7 +63,7 @@ Result<> writeNow(int fd, u64 at, const std::vector<Buffer>& pieces) {
 
 Task<Result<u64>> copy(Out& out, client::FileReader& reader) {
     const OutOptions& o = out.options;
-    u64 at = 0, hole = 0; // seekHole() walks all spans up to the hole, so its answer is kept
+    u64 at = 0;
     while (at < reader.size() && out.result) {
         u64 some = kStep;
         // Holes are passed over where a file can have them.
@@ -75,7 +75,7 @@ Task<Result<u64>> copy(Out& out, client::FileReader& reader) {
             if (o.counter) *o.counter += next - at;
             at = next;
             if (at >= reader.size()) break;
-            if (hole <= at) { CO_TRY(hole, co_await reader.seekHole(at)); }
+            CO_TRY(const u64 hole, co_await reader.seekHole(at, at + kStep));
             some = std::min(kStep, hole - at);
         }
         CO_TRY(std::vector<Buffer> pieces, co_await reader.pieces(at, some));

@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
+#include "client/cli/waiting_space.h"
 
 namespace skua::cli {
 
@@ -11,20 +12,22 @@ Task<int> df(Client& client, bool as_json) {
     FileSystem fs(client);
     auto s = co_await fs.space();
     if (!s) co_return fail(s.error());
+    const client::WaitingSpace waiting = co_await client::askWaitingSpace(client);
+    nlohmann::json out = {{"capacity", s->capacity},
+                          {"used", s->used},
+                          {"free", s->free},
+                          {"capacity_logical", s->capacity_logical},
+                          {"free_logical", s->free_logical},
+                          {"inodes", s->inodes},
+                          {"files", s->files},
+                          {"directories", s->directories},
+                          {"bytes", s->bytes},
+                          {"past_bytes", s->past_bytes},
+                          {"disks", s->disks},
+                          {"disks_up", s->disks_up},
+                          {"disks_full", s->disks_full}};
+    addWaitingSpace(out, *s, waiting);
     if (as_json) {
-        nlohmann::json out = {{"capacity", s->capacity},
-                              {"used", s->used},
-                              {"free", s->free},
-                              {"capacity_logical", s->capacity_logical},
-                              {"free_logical", s->free_logical},
-                              {"inodes", s->inodes},
-                              {"files", s->files},
-                              {"directories", s->directories},
-                              {"bytes", s->bytes},
-                              {"past_bytes", s->past_bytes},
-                              {"disks", s->disks},
-                              {"disks_up", s->disks_up},
-                              {"disks_full", s->disks_full}};
         print(out);
         co_return kFine;
     }
@@ -38,6 +41,7 @@ Task<int> df(Client& client, bool as_json) {
     print(std::to_string(s->files) + " files, " + std::to_string(s->directories) + " directories, " + humanBytes(s->past_bytes) +
           " in past versions, " + std::to_string(s->disks_up) + " of " + std::to_string(s->disks) + " disks up" +
           (s->disks_full ? ", " + std::to_string(s->disks_full) + " full" : std::string()) + "\n");
+    print(waitingSpaceText(out));
     co_return kFine;
 }
 

@@ -13,6 +13,9 @@ namespace skua::cli {
 
 namespace {
 
+constexpr const char* kQuotaTooEarly =
+    "the quota is stored, but has no effect yet; set it again when `skua admin upgrade` shows level 5 or higher\n";
+
 struct PolicyFlags {
     std::string path;
     std::vector<std::string> settings;
@@ -65,14 +68,13 @@ Result<> apply(Policy& policy, const std::string& setting) {
         policy.retention = none ? 0 : ns + 1;
     } else if (key == "class") {
         policy.disk_class = value;
-    } else if (key == "quota_bytes" || key == "quota_entries") {
+    } else if (key == "quota" || key == "quota_bytes" || key == "quota_entries") {
         u64 n = 0;
         if (!none) { TRY(n, parseBytes(value)); }
-        (key == "quota_bytes" ? policy.quota_bytes : policy.quota_entries) = n;
+        (key == "quota_entries" ? policy.quota_entries : policy.quota_bytes) = n;
     } else {
-        return Error(
-            Code::Invalid,
-            "\"" + key + "\" is unknown; use scheme, cell, span, inline, retention, class, quota_bytes or quota_entries");
+        return Error(Code::Invalid,
+                     "\"" + key + "\" is unknown; use scheme, cell, span, inline, retention, class, quota or quota_entries");
     }
     return Ok{};
 }
@@ -117,8 +119,24 @@ Task<Result<>> get(Client& client, std::string path, bool as_json) {
     CO_TRY(const InodeId dir, co_await directory(client, path));
     auto policy = co_await client.metadata.getPolicy(dir);
     if (!policy) co_return client::withPath(policy.error(), path);
-    if (as_json) print(nlohmann::json{{"own", json(policy->own)}, {"resolved", json(policy->resolved)}});
-    else print("set here:\n" + text(policy->own) + "in force:\n" + text(policy->resolved));
+    Policy& resolved = policy->resolved;
+    nlohmann::json out;
+    std::string usage;
+    if (!resolved.quota_root.none()) {
+        CO_TRY(const shard::Quota quota, co_await client.metadata.quotas().get(resolved.quota_root));
+        resolved.quota_bytes = quota.limit.bytes;
+        resolved.quota_entries = quota.limit.inodes;
+        out["quota"] = {{"used_bytes", quota.used.bytes}, {"used_entries", quota.used.inodes}};
+        usage = fmt::format("used of the quota{}:\n  bytes={} ({})\n  entries={}\n",
+                            resolved.quota_root == dir ? "" : ", which is set on a directory above", quota.used.bytes,
+                            humanBytes(quota.used.bytes), quota.used.inodes);
+    } else if (resolved.quota_bytes != 0 || resolved.quota_entries != 0) {
+        usage = kQuotaTooEarly;
+    }
+    out["own"] = json(policy->own);
+    out["resolved"] = json(resolved);
+    if (as_json) print(out);
+    else print("set here:\n" + text(policy->own) + "in force:\n" + text(resolved) + usage);
     co_return Ok{};
 }
 
@@ -138,6 +156,26 @@ std::string tooWide(Client& client, const std::vector<SchemeStep>& scheme) {
     return "";
 }
 
+// A new cluster reaches its level some seconds after its start.
+Task<bool> shardsKnowQuotas(Client& client) {
+    const Monotonic until{client.clock.now().value + 20 * kSecond};
+    for (u16 s = 0; s < client.cluster.shards();) {
+        const auto known = co_await client.metadata.patched(ContentId::make(1, ShardId(s)));
+        if (known.code() != Code::NotSupported) {
+            s++;
+            continue;
+        }
+        const registry::GetLevels ask;
+        const auto levels = co_await client.metadata.caller().query(kRegistryGroup, ask);
+        const auto ready = [](const registry::ServerLevel& server) { return server.format >= shard::kEditsLevel; };
+        if (!levels || client.clock.now() >= until || !(levels->listening || std::ranges::any_of(levels->servers, ready)))
+            co_return false;
+        Sleep nap(client.clock, 100 * kMillisecond);
+        co_await nap;
+    }
+    co_return true;
+}
+
 Task<Result<>> set(Client& client, std::string path, std::vector<std::string> settings, bool as_json, bool force) {
     CO_TRY(const InodeId dir, co_await directory(client, path));
     auto policy = co_await client.metadata.getPolicy(dir);
@@ -148,7 +186,12 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     const bool other = !(own.scheme == policy->own.scheme);
     if (why.empty() && other && !force) why = tooWide(client, own.scheme);
     if (!why.empty()) co_return Error(Code::Invalid, path + ": " + why);
-    auto changed = co_await client.metadata.setPolicy(dir, own);
+    const bool names_quota = std::ranges::any_of(settings, [](const std::string& one) { return one.starts_with("quota"); });
+    bool enforced = false;
+    if (names_quota) enforced = co_await shardsKnowQuotas(client);
+    const bool limited = own.quota_bytes != 0 || own.quota_entries != 0;
+    if (enforced) own.quota_root = limited ? dir : InodeId{};
+    auto changed = co_await client.metadata.setPolicy(dir, own, enforced);
     if (!changed) co_return client::withPath(changed.error(), path);
     if (as_json) {
         print(nlohmann::json{{"directories", *changed}});
@@ -156,11 +199,11 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     }
     std::string what;
     for (const std::string& one : settings) what += " " + one;
-    print(fmt::format("{}:{}; holds for new files in {} director{}\n", shownName(path), what, *changed,
-                      *changed == 1 ? "y" : "ies"));
-    for (const char* key : {"class=", "quota_bytes=", "quota_entries="})
-        for (const std::string& one : settings)
-            if (one.starts_with(key) && one != key) print(one.substr(0, one.find('=')) + " is stored, but has no effect yet\n");
+    print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what,
+                      enforced && settings.size() == 1 ? "" : "for new files ", *changed, *changed == 1 ? "y" : "ies"));
+    for (const std::string& one : settings)
+        if (one.starts_with("class=") && one != "class=") print("class is stored, but has no effect yet\n");
+    if (names_quota && limited && !enforced) print(kQuotaTooEarly);
     co_return Ok{};
 }
 
@@ -193,7 +236,7 @@ void addPolicy(Commands& all) {
     s.positional("DIR", o->path, "Directory in SkuaFS");
     s.positional(
         "KEY=VALUE", o->settings,
-        "scheme, cell, span, inline, retention, class, quota_bytes, quota_entries; an empty value inherits it from the parent");
+        "scheme, cell, span, inline, retention, class, quota (bytes), quota_entries; an empty value inherits it from the parent");
     s.flag("--force", o->force, "Set the scheme even if it needs more failure domains than there are");
     s.flag("--json", o->json, "Print JSON");
 }

@@ -128,7 +128,9 @@ Task<Result<>> copyAnew(Client& client, client::FileReader& reader, client::File
 // True: it was written anew. Conflict, Stale: somebody has changed it meanwhile.
 Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     Client& client = all.fs.client();
-    CO_TRY(const Policy policy, co_await client.metadata.policyOf(dir));
+    // Not policyOf(): its limit for small files is lower while a metadata disk is filling up.
+    CO_TRY(const auto set, co_await client.metadata.getPolicy(dir));
+    const Policy policy = geometry::inherit(set.resolved, client.cluster.defaultPolicy());
     CO_TRY(const auto reader, co_await all.fs.open(inode));
     CO_TRY(const bool fine, co_await fits(*reader, policy));
     if (fine) co_return false;
@@ -162,6 +164,7 @@ Task<Result<>> applyTo(Applying& all, Walked file, InodeId dir) {
     if (done || done.code() == Code::NotFound) co_return Ok{};
     if (done.code() == Code::Conflict || done.code() == Code::Stale) {
         all.busy++;
+        fail(fmt::format("{} was being written to, and stays as it is", shownName(file.path)));
         co_return Ok{};
     }
     if (done.code() == Code::NoSpace) co_return client::withPath(done.error(), file.path); // the others would fail, too
@@ -228,7 +231,9 @@ Task<int> applyPolicy(Client& client, std::string path, ApplyFlags flags) {
     if (!flags.json && !flags.dry && all.changed > 0)
         print("next: `skua admin backup`, because earlier backups know only the old copies\n");
     flushOutput();
-    if (all.busy > 0) fail(fmt::format("{} files were being written to, and stay as they are; run the command again", all.busy));
+    if (all.busy > 0)
+        fail(fmt::format("files rewritten: {}; skipped because they were being written to: {}; run the command again",
+                         all.changed, all.busy));
     if (!done) co_return fail(done.error());
     co_return all.failed + all.busy > 0 || walk.failures ? kFailed : kFine;
 }

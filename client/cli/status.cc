@@ -16,6 +16,7 @@
 #include "client/cli/status_text.h"
 #include "client/cli/troubles.h"
 #include "client/cli/upgrade.h"
+#include "client/cli/waiting_space.h"
 #include "core/base/config.h"
 #include "core/data/geometry.h"
 #include "core/net/keys.h"
@@ -132,11 +133,13 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     const bool all_led = allLed(client);
     FileSystem fs(client);
     Result<client::FsSpace> space = Error(Code::Unavailable, "a group has no leader");
+    client::WaitingSpace to_be_freed;
     if (all_led) {
         net::CallerLimits limits = client.metadata.caller().limits();
         limits.total_ns = kSpaceLimit;
         client.metadata.caller().setLimits(limits);
         space = co_await fs.space();
+        if (space) to_be_freed = co_await client::askWaitingSpace(client);
     }
     UpgradeFacts upgrade; // to the cluster's next level
     if (all_led) {
@@ -268,6 +271,7 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
                         {"unreadable_files", endangered.unreadable},
                         {"endangered_complete", endangered.complete},
                         {"endangered_unjudged", endangered.unjudged}};
+    if (space) addWaitingSpace(out["space"], *space, to_be_freed);
     out["repair"] = repairs.known ? repairs.json() : nlohmann::json(); // null: not known
     const bool works = !low && led == map.groups.size() && space.has_value() && silent.size() <= parity && written;
     // Files that only miss a block can be read, and nothing is away: they are counted, and raise no alarm.

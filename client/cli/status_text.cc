@@ -5,6 +5,7 @@
 #include <set>
 #include "client/cli/command.h"
 #include "client/cli/local_cluster.h"
+#include "client/cli/waiting_space.h"
 
 namespace skua::cli {
 
@@ -222,6 +223,7 @@ std::string allDetails(const StatusReport& r) {
             "content: {}, {}, {}; past versions {}\n", counted(s["files"].get<u64>(), "file"),
             s["directories"].get<u64>() == 1 ? "1 directory" : fmt::format("{} directories", s["directories"].get<u64>()),
             bytes("bytes"), bytes("past_bytes"));
+        text += waitingSpaceText(s);
     }
     for (const Json& s : f["servers"])
         text += fmt::format("server {} at {}: {}\n", textOf(s, "name"), textOf(s, "address"),

@@ -103,6 +103,7 @@ UpgradeReport reportUpgrade(const UpgradeFacts& facts) {
     for (const auto& s : l.servers)
         if (s.groups != 0) groups = std::min(groups, s.groups);
     report.under_way = !report.waits.empty() || l.ready < l.level || groups < l.ready || l.newest > l.level;
+    if (l.newest <= l.level && l.ready == l.level) report.wants_attention = false; // a silent server delays nothing
     report.wants_attention = report.wants_attention || (l.hold.held && l.newest > l.level);
     const std::string has = fmt::format("The cluster has level {}", l.level);
     u32 next = l.newest; // the highest that every server knows, once they all know a later one
@@ -124,6 +125,10 @@ UpgradeReport reportUpgrade(const UpgradeFacts& facts) {
         else
             report.headline = fmt::format("{}. Every server knows level {}, which begins {}.", has, next,
                                           l.rises_in_ms ? "in " + spanText(l.rises_in_ms) : "in ten minutes");
+        if (l.rises_in_ms > 11 * kMinute / kMillisecond)
+            report.headline +=
+                " It waits a day after the last client of an earlier release, because such clients cannot read "
+                "files that are edited at that level. Upgrade all clients first.";
     }
     return report;
 }

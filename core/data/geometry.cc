@@ -132,7 +132,8 @@ Policy inherit(const Policy& own, const Policy& parent) {
     if (own.inline_most) p.inline_most = own.inline_most;
     if (own.retention) p.retention = own.retention;
     if (!own.disk_class.empty()) p.disk_class = own.disk_class;
-    // A quota counts what is below the directory that it is set on: not inherited.
+    if (!own.quota_root.none()) p.quota_root = own.quota_root;
+    // The limits of a quota stay with the directory that it is set on.
     p.quota_bytes = own.quota_bytes;
     p.quota_entries = own.quota_entries;
     return p;

@@ -2,6 +2,7 @@
 // parts of messages and of rows, so fields are only ever added at the end.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <string>
 #include <vector>
@@ -69,15 +70,51 @@ struct Geometry {
     constexpr u32 blocks() const { return static_cast<u32>(data) + parity; }
 };
 
+// An edit can cut a span, so that several rows show parts of the same blocks:
+//
+//   as written   origin() |<---------------------- length ---------------------->|
+//   this row              |<-- skipped -->| offset |<-- shown -->| end()
 struct SpanRecord {
     u64 offset = 0;      // in the file, bytes
-    u32 length = 0;      // bytes of the file in this span; holes may be longer, see hole_length
+    u32 length = 0;      // bytes that were written to the blocks; holes may be longer, see hole_length
     u64 hole_length = 0; // of a hole, instead of length
     Geometry geometry;
     std::vector<BlockRef> blocks; // data blocks first, then parity; none in a hole
-    FIELDS(offset, length, hole_length, geometry, blocks)
-    u64 bytes() const { return geometry.hole() ? hole_length : length; }
+    u32 skipped = 0, shown = 0;   // both 0: the row shows the whole span
+    bool repeats = false;         // an earlier row has the same blocks; counts and repairs use only that one
+    FIELDS(offset, length, hole_length, geometry, blocks, skipped, shown, repeats)
+    GROWN(5, 5)
+    bool partial() const { return shown != 0; }
+    u64 bytes() const { return geometry.hole() ? hole_length : partial() ? shown : length; }
     u64 end() const { return offset + bytes(); }
+    u64 origin() const { return offset - skipped; }
+    bool sameBlocks(const SpanRecord& other) const { return origin() == other.origin() && blocks == other.blocks; }
+    // The part of this row within [from, to), which must not be empty.
+    SpanRecord cut(u64 from, u64 to) const {
+        SpanRecord part = *this;
+        part.offset = std::max(from, offset);
+        const u64 left = std::min(to, end()) - part.offset;
+        if (geometry.hole()) {
+            part.hole_length = left;
+        } else if (left != length) {
+            part.skipped = static_cast<u32>(part.offset - origin());
+            part.shown = static_cast<u32>(left);
+        }
+        return part;
+    }
+};
+
+// Bytes of a file that its shard keeps, and that hide what the spans have there (shard/patches.h).
+struct Patch {
+    u64 offset = 0; // in the file
+    Bytes bytes;
+    FIELDS(offset, bytes)
+    u64 end() const { return offset + bytes.value.size(); }
+    // The part within [from, to), which must not be empty.
+    Patch cut(u64 from, u64 to) const {
+        from = std::max(from, offset);
+        return {from, {bytes.value.substr(from - offset, std::min(to, end()) - from)}};
+    }
 };
 
 // --- attributes ---------------------------------------------------------------------------------------
@@ -115,7 +152,9 @@ struct Policy {
     u64 retention = 0;   // ns + 1, so that 1 says "the 30 minutes only"
     std::string disk_class;
     u64 quota_bytes = 0, quota_entries = 0;
-    FIELDS(scheme, cell, span, inline_most, retention, disk_class, quota_bytes, quota_entries)
+    InodeId quota_root{}; // the directory whose quota applies; its own policy has the limits
+    FIELDS(scheme, cell, span, inline_most, retention, disk_class, quota_bytes, quota_entries, quota_root)
+    GROWN(5, 8)
 };
 
 } // namespace skua

@@ -60,6 +60,7 @@ Task<Result<>> resize(Mount& mount, NodePtr node, u64 size, bool commit) {
     Content& content = mount.contentOf(node);
     if (size > kMaxFileSize) co_return Error(Code::TooLarge, "a file has at most 2^60 bytes");
     if (size != 0) { CO_TRY_OK(co_await content.ensureBase()); }
+    if (size <= content.size()) mount.allowance.release(*node, size);
     content.truncate(size, mount.now());
     mount.changedHere(node);
     if (!commit || node->pending) co_return Ok{};
@@ -113,9 +114,7 @@ Task<> setattr(Mount& mount, Request request, NodePtr node, Change change) {
     } else {
         done = co_await checkNamesUnlessOpen(mount, node, request.pid());
     }
-    // A new name that is committed afterwards would change the time again.
-    if (node->directory() && (change.which & FUSE_SET_ATTR_MTIME) && mount.nodes.anyPendingIn(node->id))
-        co_await mount.closes.earlier();
+    if (!node->pending) co_await mount.closes.earlier();
     if (done) done = co_await apply(mount, node, change, request.uid());
     if (!done) request.fail(done.error());
     else request.attr(mount.statOf(*node), mount.caches.attributeTimeout(*node));

@@ -30,14 +30,18 @@ bool commitsNow(const Mount& mount, FileHandle& handle, pid_t pid) {
 }
 
 // Nobody waits for it; its error waits for fsync.
-Task<> publishLater(Mount& mount, NodePtr node, u64 close) {
-    const auto done = co_await mount.publish(node);
+Task<> publishLater(Mount& mount, NodePtr node, Closes::Turn close) {
+    co_await mount.closes.upTo(close.after);
+    auto turn = node->lock.acquire();
+    co_await turn;
+    const Locked locked(node);
+    const auto done = co_await mount.publishLocked(node);
     if (!done) {
         node->incomplete = done.error();
         mount.closes.failed(done.error());
         if (const NodePtr dir = mount.nodes.find(node->dir)) dir->lostBytes = done.error();
     }
-    mount.closes.end(close);
+    mount.closes.end(close.number);
     co_return Ok{};
 }
 
@@ -69,8 +73,9 @@ Task<> flush(Mount& mount, Request request, NodePtr node, bool commit, bool writ
         else request.ok();
         co_return Ok{};
     }
-    if (mount.options.async_close) {
-        const u64 close = co_await mount.closes.begin();
+    const u64 bytes = node->content->overlay().bytes();
+    if (mount.options.async_close && bytes <= Closes::kMostBytes) {
+        const Closes::Turn close = co_await mount.closes.begin(mount.clock, bytes);
         mount.start(publishLater(mount, node, close));
         answer(request, node, Ok{});
         co_return Ok{};
@@ -164,6 +169,7 @@ void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     if (handle->flocked) locks.push_back({LockKind::kWhole, handle->number});
     for (const u64 owner : handle->lockOwners) locks.push_back({LockKind::kRange, owner});
     node->direct -= handle->direct;
+    node->editors -= handle->edits();
     delete handle;
     mount.start(release(mount, Request(mount, req), node, writes, drop, std::move(locks)));
 }

@@ -55,6 +55,7 @@ Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
         };
         toTheEnd();
         auto done = co_await mount.room(node, std::max(what.offset + what.bytes.size(), node->content->size()));
+        if (done) done = co_await mount.allowance.admit(node, what.offset, what.offset + what.bytes.size());
         if (request.answered()) co_return Ok{};
         if (done && request.takesPrivileges()) done = co_await dropPrivileges(mount, node, request.caller());
         if (request.answered()) co_return Ok{};
@@ -88,6 +89,9 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
     const LockUser user{handle, request.pid(), true};
     auto ready = co_await checkLocks(mount, node, user);
     if (ready) ready = co_await node->content->ensureBase();
+    const u64 end = offset + length;
+    const bool punches = mode & FALLOC_FL_PUNCH_HOLE;
+    if (ready && !punches) ready = co_await mount.allowance.promise(node, offset, end, mode & FALLOC_FL_ZERO_RANGE);
     // The kernel does not mark these requests.
     if (ready && request.uid() != 0) ready = co_await dropPrivileges(mount, node, request.caller());
     if (ready && hasLostLock(mount, *node, user)) ready = Error(Code::LockLost, "this program's lock was lost");
@@ -95,7 +99,7 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
         request.fail(ready.error());
         co_return Ok{};
     }
-    const u64 end = offset + length;
+    if (punches) mount.allowance.release(*node, offset, end);
     if (mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) node->content->zero(offset, length, mount.now());
     if (!(mode & FALLOC_FL_KEEP_SIZE) && end > node->content->size()) node->content->truncate(end, mount.now());
     mount.changedHere(node);

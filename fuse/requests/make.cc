@@ -15,6 +15,7 @@ struct Wanted {
 };
 
 Task<Result<NodePtr>> makeAtServers(Mount& mount, NodePtr dir, Wanted wanted, Caller caller) {
+    co_await mount.closes.earlier();
     CO_TRY(const Inherited is, co_await inherit(mount, dir, caller, wanted.mode));
     if (mount.nodes.pending(dir->id, wanted.name)) co_return Error(Code::Exists, wanted.name);
     client::Metadata& metadata = mount.client.metadata;

@@ -9,6 +9,7 @@ namespace skua::fuse {
 namespace {
 
 Task<Result<NodePtr>> createExclusively(Mount& mount, NodePtr dir, std::string name, Inherited is) {
+    co_await mount.closes.earlier();
     if (mount.nodes.pending(dir->id, name)) co_return Error(Code::Exists, name);
     CO_TRY(const Attributes made, co_await mount.makeEmpty(dir->id, name, is, client::Commit::kLater));
     const NodePtr node = mount.made(dir->id, name, made, !is.acls.empty());
@@ -18,6 +19,14 @@ Task<Result<NodePtr>> createExclusively(Mount& mount, NodePtr dir, std::string n
     mount.contentOf(node).opened(std::move(empty));
     node->exclusive = true;
     co_return node;
+}
+
+// The commit needs the policy anyway, and write() learns the quota from it. Other errors show later.
+Task<Result<>> checkRoomForAFile(Mount& mount, NodePtr dir) {
+    const auto policy = co_await mount.client.metadata.policyOf(dir->id);
+    if (!policy) co_return Ok{};
+    const shard::Amount one{0, 1};
+    co_return co_await mount.client.metadata.quotas().check(policy->quota_root, one);
 }
 
 // Who only writes, and begins with nothing, needs no pages of the kernel's: they would be copied once more, and
@@ -32,6 +41,7 @@ FileHandle* newHandle(Mount& mount, const NodePtr& node, const Request& request,
     const bool alone = node->handles == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
     handle->direct = mount.directIo && (node->direct > 0 || alone);
     node->direct += handle->direct;
+    node->editors += handle->edits();
     fi.direct_io = handle->direct;
     fi.fh = reinterpret_cast<u64>(handle);
     return handle;
@@ -40,13 +50,16 @@ FileHandle* newHandle(Mount& mount, const NodePtr& node, const Request& request,
 // The kernel did not take it.
 void dropHandle(FileHandle* handle) {
     handle->node->direct -= handle->direct;
+    handle->node->editors -= handle->edits();
     delete handle;
 }
 
 Task<> create(Mount& mount, Request request, u64 parent, std::string name, u32 mode, fuse_file_info fi) {
     const NodePtr dir = mount.nodes.of(parent);
     (void)mount.repeats.take(request.pid()); // what was refused has ended in a new file
-    const auto is = co_await inherit(mount, dir, request.caller(), mode);
+    auto is = co_await inherit(mount, dir, request.caller(), mode);
+    const auto room = co_await checkRoomForAFile(mount, dir);
+    if (!room) is = room.error();
     Result<NodePtr> made = Error(Code::NameTooLong, name);
     bool ours_alone = false;
     if (name.size() > kMaxName) {
@@ -97,14 +110,19 @@ Task<Result<>> openNow(Mount& mount, NodePtr node, int flags, pid_t caller, bool
         auto turn = node->lock.acquire();
         co_await turn;
         Locked locked(node);
+        mount.allowance.release(*node, 0);
         content->truncate(0, mount.now());
         mount.changedHere(node);
         keep = false;
         co_return Ok{};
     }
     if (node->pending || node->dropped || content->dirty()) {
-        auto named = co_await checkNames(mount, node, caller);
-        co_return named;
+        CO_TRY_OK(co_await checkNames(mount, node, caller));
+        if (node->pending || node->dropped || content->noBase()) co_return Ok{};
+        CO_TRY_OK(co_await mount.refreshNow(node));
+        keep = node->cachedContent == node->attributes.content && node->cachedGeneration == node->attributes.generation;
+        if (!keep) mount.caches.forgetAttributes(*node);
+        co_return Ok{};
     }
     CO_TRY(auto reply, co_await openByName(mount, node, caller));
     if (content->dirty() || node->pending) co_return Ok{};
@@ -134,6 +152,12 @@ Task<> open(Mount& mount, Request request, NodePtr node, fuse_file_info fi) {
         request.fail(done.error());
         (void)co_await mount.closed(node, true);
         co_return Ok{};
+    }
+    const bool writes = (fi.flags & O_ACCMODE) != O_RDONLY;
+    if (writes) (void)co_await mount.policyFor(node);               // write() learns the quota from it
+    if (const std::shared_ptr<Event> following = node->following) { // it would disturb the kernel's request for the size
+        auto waiting = following->wait();
+        (void)co_await waiting;
     }
     if (keep) mount.accessTimes.openedWithPages(node, fi.flags);
     if (request.takesPrivileges()) (void)co_await lockAndDropPrivileges(mount, node, request.caller());

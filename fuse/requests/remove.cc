@@ -42,6 +42,7 @@ Task<> unlink(Mount& mount, Request request, u64 parent, std::string name) {
 
 Task<> rmdir(Mount& mount, Request request, u64 parent, std::string name) {
     const NodePtr dir = mount.nodes.of(parent);
+    co_await mount.closes.earlier();
     NodePtr victim = mount.nodes.hinted(dir->id, name);
     if (!victim || !victim->directory()) {
         auto found = co_await mount.client.metadata.lookup(dir->id, name);

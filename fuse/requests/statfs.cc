@@ -22,11 +22,46 @@ struct statvfs shown(const client::FsSpace& space) {
     return st;
 }
 
-Task<> statfs(Mount& mount, Request request) {
+// In a directory with a quota, the file system is as large as the quota.
+struct statvfs within(Mount& mount, InodeId dir) {
+    struct statvfs st = mount.space;
+    const InodeId root = mount.client.metadata.lastPolicyOf(dir).quota_root;
+    const shard::Quota* quota = mount.client.metadata.quotas().last(root);
+    if (quota && quota->limit.bytes != 0) {
+        const u64 used = quota->used.bytes + mount.allowance.promisedIn(root);
+        st.f_blocks = quota->limit.bytes / kBlock;
+        st.f_bfree = (quota->limit.bytes - std::min(quota->limit.bytes, used)) / kBlock;
+        st.f_bavail = std::min(st.f_bavail, st.f_bfree);
+    }
+    if (quota && quota->limit.inodes != 0) {
+        st.f_files = quota->limit.inodes;
+        st.f_ffree = st.f_favail = st.f_files - std::min(st.f_files, quota->used.inodes);
+    }
+    return st;
+}
+
+Task<> learnQuota(Mount& mount, InodeId dir, Mount::AskedPtr asked) {
+    client::Metadata& metadata = mount.client.metadata;
+    const auto policy = co_await metadata.policyOf(dir, true);
+    const bool limited = policy && !policy->quota_root.none();
+    if (limited) (void)co_await metadata.quotas().get(policy->quota_root, 0);
+    mount.quotaAsked.erase(dir);
+    asked->done.set();
+    co_return Ok{};
+}
+
+Task<> statfs(Mount& mount, Request request, InodeId dir) {
+    Mount::AskedPtr quota = mount.quotaAsked[dir];
+    if (!quota) {
+        quota = mount.quotaAsked[dir] = std::make_shared<Mount::Asked>();
+        quota->since = mount.clock.now();
+        mount.start(learnQuota(mount, dir, quota));
+    }
     auto heard = co_await mount.heardSoon(mount.spaceAsked, Mount::learnSpace);
+    (void)co_await mount.waitBriefly(quota);
     if (!heard) request.fail(heard.error());
     else if (!mount.spaceKnown) request.fail(Error(Code::Unavailable, "no server has said yet how much room there is"));
-    else request.space(mount.space);
+    else request.space(within(mount, dir));
     co_return Ok{};
 }
 } // namespace
@@ -39,9 +74,10 @@ Task<Result<>> Mount::learnSpace(Mount& mount) {
     co_return Ok{};
 }
 
-void onStatfs(fuse_req_t req, fuse_ino_t) {
+void onStatfs(fuse_req_t req, fuse_ino_t ino) {
     Mount& mount = Mount::of(req);
-    mount.start(statfs(mount, Request(mount, req)));
+    const NodePtr node = mount.nodes.of(ino);
+    mount.start(statfs(mount, Request(mount, req), node->directory() ? node->id : node->dir));
 }
 
 } // namespace skua::fuse

@@ -81,6 +81,7 @@ int setOurs(Node& node, const std::string& name, const std::string& value, int f
 }
 
 Task<> set(Mount& mount, Request request, NodePtr node, std::string name, std::string value, int flags) {
+    co_await mount.closes.earlier();
     auto turn = node->lock.acquire();
     co_await turn;
     Locked locked(node);
@@ -104,6 +105,7 @@ Task<> set(Mount& mount, Request request, NodePtr node, std::string name, std::s
 }
 
 Task<> changeAcl(Mount& mount, Request request, NodePtr node, std::string name, std::string value) {
+    co_await mount.closes.earlier();
     auto turn = node->lock.acquire();
     co_await turn;
     Locked locked(node);
@@ -115,6 +117,7 @@ Task<> changeAcl(Mount& mount, Request request, NodePtr node, std::string name, 
 }
 
 Task<> remove(Mount& mount, Request request, NodePtr node, std::string name) {
+    co_await mount.closes.earlier();
     auto turn = node->lock.acquire();
     co_await turn;
     Locked locked(node);

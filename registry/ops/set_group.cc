@@ -11,10 +11,16 @@ Result<SetGroup::Reply> apply(Context& c, const SetGroup& op) {
     for (const auto* list : {&op.group.members, &op.group.learners})
         for (const raft::Member& member : *list)
             if (!Servers::has(c.rows, {member.server})) return Error(Code::NotFound, "a member is not registered");
+    auto known = Groups::get(c.rows, {op.group.id});
+    // The recovery of another group may have shut out a minority of this one, which must still be able to replace it.
+    constexpr u32 kReplacesBarredLevel = 5;
+    const auto barred = [&](const raft::Member& member) { return Barred::has(c.rows, {member.store}); };
+    const bool replaces = c.now.level >= kReplacesBarredLevel && known &&
+                          2 * std::ranges::count_if(known->members, barred) < std::ssize(known->members);
     for (const auto* list : {&op.group.members, &op.group.learners})
         for (const raft::Member& member : *list)
-            if (Barred::has(c.rows, {member.store})) return Error(Code::Stale, "a member was shut out since");
-    auto known = Groups::get(c.rows, {op.group.id});
+            if (barred(member) && !(replaces && std::ranges::count(known->members, member) > 0))
+                return Error(Code::Stale, "a member was shut out since");
     if (known && known->configuration > op.group.configuration) return Error(Code::Stale, "a newer membership is known");
     // The leader may propose twice before it sees the first applied, with other servers that came in between:
     // who was told first may have made the group already.

@@ -32,6 +32,8 @@ Result<> admit<SetContent>(const Reading&, const SetContent&);
 template <>
 Result<> admit<EditContent>(const Reading&, const EditContent&);
 template <>
+Result<> admit<FoldContent>(const Reading&, const FoldContent&);
+template <>
 Result<> admit<ReplaceBlock>(const Reading&, const ReplaceBlock&);
 template <>
 Result<> admit<SetLock>(const Reading&, const SetLock&);

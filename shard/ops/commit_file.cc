@@ -5,6 +5,7 @@
 #include "shard/entries.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/quotas.h"
 #include "shard/reservations.h"
 
 namespace skua::shard {
@@ -27,6 +28,7 @@ Result<CommitFile::Reply> apply(Context& ctx, const CommitFile& op) {
     auto same = [](const Xattr& a, const Xattr& b) { return a.name == b.name; };
     if (std::adjacent_find(inode.xattrs.begin(), inode.xattrs.end(), same) != inode.xattrs.end())
         return Error(Code::Invalid, "an attribute is there twice");
+    inode.quota = quotas::rootOf(ctx.rows, op.dir);
     inodes::add(ctx, op.inode, inode);
     CommitFile::Reply reply;
     if (op.commit_mode == CommitMode::kReplace) {

@@ -1,4 +1,4 @@
-// EditContent: some spans of the current content are others from now on, or its inline bytes.
+// EditContent: new spans, patches or inline bytes for the current content.
 #include "shard/contents.h"
 #include "shard/inodes.h"
 #include "shard/locks.h"
@@ -8,7 +8,7 @@ namespace skua::shard {
 
 template <>
 Result<> admit(const Reading& r, const EditContent& op) {
-    return contents::checkProofs(r, op.spans);
+    return contents::checkProofs(r, op.spans, op.cuts ? kMostSpansPerEdit : kMaxSpansPerCommit);
 }
 
 template <>
@@ -17,12 +17,13 @@ Result<EditContent::Reply> apply(Context& ctx, const EditContent& op) {
     if (inode.directory) return Error(Code::IsDirectory, show(op.inode));
     if (!op.inode.isFile()) return Error(Code::Invalid, show(op.inode) + " is no regular file");
     TRY_OK(locks::check(ctx, op.locks));
-    TRY_OK(contents::edit(ctx, op, inode));
+    TRY(EditContent::Reply reply, contents::edit(ctx, op, inode));
     inode.mtime = op.mtime.value_or(ctx.stamp());
     inodes::setSome(inode, op);
     inode.ctime = ctx.stamp();
     inodes::store(ctx, op.inode, inode);
-    return EditContent::Reply{inodes::attributesOf(op.inode, inode)};
+    reply.attributes = inodes::attributesOf(op.inode, inode);
+    return reply;
 }
 
 } // namespace skua::shard

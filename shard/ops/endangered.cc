@@ -35,6 +35,7 @@ Result<Endangered::Reply> read(const Reading& r, const Endangered& op) {
                     whole = false;
                     return false;
                 }
+                if (span.repeats) return true;
                 const auto n = std::count_if(span.blocks.begin(), span.blocks.end(), missing);
                 found.spans += n > 0;
                 found.unreadable += n > span.geometry.parity;

@@ -7,7 +7,8 @@ template <>
 Result<GetPolicy::Reply> read<GetPolicy>(const Reading& r, const GetPolicy& op) {
     TRY(const Inode row, inodes::load(r.config, r.rows, op.dir));
     if (!row.directory) return Error(Code::NotDirectory, show(op.dir));
-    return GetPolicy::Reply{row.directory->own, row.directory->resolved};
+    return GetPolicy::Reply{row.directory->own, row.directory->resolved,
+                            r.disks && r.disks->metadataIsTight() && r.now.level >= kEditsLevel};
 }
 
 } // namespace skua::shard

@@ -1,6 +1,7 @@
 #include "shard/entries.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/quotas.h"
 
 namespace skua::shard {
 
@@ -12,6 +13,7 @@ Result<LinkHere::Reply> apply<LinkHere>(Context& ctx, const LinkHere& op) {
     TRY_OK(entries::add(ctx, op.dir, op.name, op.inode));
     TRY(Inode row, inodes::load(ctx.config, ctx.rows, op.inode));
     TRY_OK(inodes::addLink(ctx, row));
+    TRY_OK(checkSameQuota(row.quota, quotas::rootOf(ctx.rows, op.dir)));
     inodes::store(ctx, op.inode, row);
     return LinkHere::Reply{inodes::attributesOf(op.inode, row)};
 }

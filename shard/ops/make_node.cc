@@ -2,6 +2,7 @@
 #include "shard/entries.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/quotas.h"
 #include "shard/reservations.h"
 
 namespace skua::shard {
@@ -15,6 +16,7 @@ Result<MakeNode::Reply> apply<MakeNode>(Context& ctx, const MakeNode& op) {
     TRY_OK(entries::add(ctx, op.dir, op.name, op.inode));
     TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kSpecial, type | (op.mode & 07777), op.uid, op.gid));
     row.device = op.device;
+    row.quota = quotas::rootOf(ctx.rows, op.dir);
     inodes::add(ctx, op.inode, row);
     return MakeNode::Reply{inodes::attributesOf(op.inode, row)};
 }

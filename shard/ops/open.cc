@@ -3,6 +3,7 @@
 #include "shard/contents.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/patches.h"
 #include "shard/small_contents.h"
 
 namespace skua::shard {
@@ -16,6 +17,7 @@ Result<Open::Reply> read(const Reading& r, const Open& op) {
     reply.attributes = inodes::attributesOf(op.inode, inode);
     TRY(reply.inline_bytes, small::bytesOf(r.rows, inode));
     if (!reply.inline_bytes) reply.more = contents::readSpans(r.rows, inode.content, 0, contents::kSpansInOpen, reply.spans);
+    if (inode.generation != kFirstGeneration) reply.patches = readPatches(r.rows, inode.content, 0, 0, reply.spans, reply.more);
     reply.read_key = readKeyOf(r.keys.readKeyKey(), inode.content);
     return reply;
 }

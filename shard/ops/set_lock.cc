@@ -1,4 +1,4 @@
-// SetLock, KeepLocks, GetLock: locks of files between clients.
+// SetLock, SwapLocks, KeepLocks, GetLock: locks of files between clients.
 #include "shard/locks.h"
 #include "shard/ops/apply.h"
 
@@ -18,6 +18,11 @@ template <>
 Result<Done> apply(Context& ctx, const KeepLocks& op) {
     TRY_OK(locks::keep(ctx, op.session));
     return Done{};
+}
+
+template <>
+Result<SwapLocks::Reply> apply(Context& ctx, const SwapLocks& op) {
+    return locks::swap(ctx, op);
 }
 
 template <>

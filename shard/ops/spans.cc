@@ -1,8 +1,9 @@
-// Spans: more of a content's spans, of one generation. Servers may say generation 0: whichever is current.
+// Spans: more of a content's spans and patches. Servers may say generation 0, and get the current spans without patches.
 #include <algorithm>
 #include "core/data/receipt.h"
 #include "shard/contents.h"
 #include "shard/ops/apply.h"
+#include "shard/patches.h"
 
 namespace skua::shard {
 
@@ -19,12 +20,14 @@ Result<Spans::Reply> read(const Reading& r, const Spans& op) {
     }
     const bool any = r.server && op.generation == Generation{};
     if (!any && Staged::has(r.rows, {op.content})) return Error(Code::Stale, "this content is not committed yet");
-    if (!any && op.generation != contents::generationOf(r.rows, op.content))
+    const EditedRow edited = Edited::get(r.rows, {op.content}).value_or(EditedRow{kFirstGeneration});
+    if (!any && (op.generation < edited.lastReshaped() || op.generation > edited.generation))
         return Error(Code::Stale, "the content has another generation: open the file again");
     Spans::Reply reply;
     reply.more = contents::readSpans(r.rows, op.content, op.from, std::clamp(op.limit, 1u, contents::kMostSpans), reply.spans);
     if (reply.spans.empty() && op.from == 0 && !Edited::has(r.rows, {op.content}))
         return Error(Code::Stale, "this content has no spans, or not any more: open the file again");
+    if (!any) reply.patches = readPatches(r.rows, op.content, op.from, op.limit, reply.spans, reply.more);
     reply.read_key = readKeyOf(r.keys.readKeyKey(), op.content);
     return reply;
 }

@@ -2,6 +2,7 @@
 #include "shard/entries.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/quotas.h"
 #include "shard/reservations.h"
 
 namespace skua::shard {
@@ -16,6 +17,7 @@ Result<Symlink::Reply> apply<Symlink>(Context& ctx, const Symlink& op) {
     TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kSpecial, S_IFLNK | 0777, op.uid, op.gid));
     row.target = op.target;
     row.size = op.target.size();
+    row.quota = quotas::rootOf(ctx.rows, op.dir);
     inodes::add(ctx, op.inode, row);
     return Symlink::Reply{inodes::attributesOf(op.inode, row)};
 }

@@ -2,6 +2,7 @@
 #include "shard/entries.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/quotas.h"
 
 namespace skua::shard {
 
@@ -16,6 +17,11 @@ Result<Undelete::Reply> apply<Undelete>(Context& ctx, const Undelete& op) {
     TRY_OK(entries::add(ctx, dir, op.to_name, past.target));
     entries::store(ctx, dir);
     entries::erasePast(ctx, key, past);
+    // The directory may have got its quota while the file was deleted.
+    if (auto row = Inodes::get(ctx.rows, {past.target}); row && row->nlink == 0 && row->quota != quotas::rootOf(dir.row)) {
+        row->quota = quotas::rootOf(dir.row);
+        inodes::store(ctx, past.target, *row);
+    }
     inodes::count(ctx, past.target, 1, -1, ctx.now.wall);
     return Undelete::Reply{past.target};
 }

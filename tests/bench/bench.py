@@ -12,11 +12,11 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "sim"]
+PARTS = ["large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "writes", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
-import large_files, repair, small_files
+import large_files, repair, small_files, small_writes
 from harness import BUILD, Cluster, ROOT, can_mount, run, wait_for
 
 ROUNDS = 1 if args.quick else 5
@@ -299,6 +299,8 @@ def main():
         repair.bench(record, raw_disk, args.quick)
     if "small" in only:
         small_files.bench(record, args.quick)
+    if "writes" in only:
+        small_writes.bench(record, args.quick)
     if "sim" in only:
         bench_sim()
     all_after, stolen_after = processor_time()

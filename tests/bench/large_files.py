@@ -52,7 +52,7 @@ def record_transfer(record, title, rounds, raw):
 
 
 def bench_large(record, raw_disk, quick):
-    mib, raw, found = 128 if quick else 1024, [], {}
+    mib, raw, found, local = 128 if quick else 1024, [], {}, []
     with Cluster(disks=8, shards=8) as c:
         source, mount = f"{c.scratch}/source", c.mount() if can_mount() else None
         write_file(source, mib)
@@ -61,7 +61,8 @@ def bench_large(record, raw_disk, quick):
             found.setdefault(title, []).append(transfer(c, mib, *command))
         for i in range(1 if quick else 3):
             raw.append(raw_disk(c.scratch))
-            run("cp", source, "/dev/null")  # brings it into the page cache; block servers never use that cache
+            uncache(source)
+            local.append(transfer(c, mib, "dd", f"if={source}", "of=/dev/null", "bs=1M")[0])  # it is cached now; block servers never use that cache
             measure("skua cp into SkuaFS", c.binary(), "cp", source, f"skua:/copied-{i}")
             measure("skua cp out of SkuaFS, cold", c.binary(), "cp", f"skua:/copied-{i}", "/dev/null")
             if mount:
@@ -73,7 +74,8 @@ def bench_large(record, raw_disk, quick):
     if mount:
         copy_in, copy_out, write, read = (median(rate for rate, _ in rounds) for rounds in found.values())
         record("writing on the mount / skua cp into SkuaFS", write / copy_in, "x", ">= 0.7", write >= 0.7 * copy_in)
-        record("reading on the mount, cold / skua cp out of SkuaFS", read / copy_out, "x", ">= 0.7", read >= 0.7 * copy_out)
+        record("reading on the mount, cold / skua cp out of SkuaFS", read / copy_out, "x", ">= 0.7", read >= 0.7 * copy_out,
+               f"the same dd reads a local file at {median(local):.0f} MB/s")
 
 
 def random_reads(path, mib, threads):

@@ -1,7 +1,7 @@
 """Small operations on a mount, for bench.py: what tar, git and rm do to thousands of small files, beside libfuse's example of a
 pass-through to the local disk (tests/bench needs Debian's libfuse3-dev for it), and beside single commits.
 """
-import fcntl, os, shutil, statistics, subprocess, time
+import fcntl, os, pathlib, random, shutil, statistics, subprocess, time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -141,6 +141,19 @@ def shared_directory(c: Cluster, option: str, count: int) -> float:
     return 16 * count / took
 
 
+def where_data_stays(c: Cluster, mount: str, record: Record, count: int) -> None:
+    """Small files in a shard's rows, beside what packing them into one erasure-coded span would cost: an open, and a read of a block."""
+    size, order = 16384, random.sample(range(count), count)
+    os.mkdir(f"{mount}/stay")
+    for name, length in (*((f"small{n}", size) for n in order), *((f"empty{n}", 0) for n in order), ("pack", size * count)):
+        pathlib.Path(f"{mount}/stay/{name}").write_bytes(os.urandom(length))
+    cold = pathlib.Path(c.another_mount(), "stay")
+    kept = rate(lambda n: (cold / f"small{order[n]}").read_bytes(), count)
+    with open(cold / "pack", "rb", 0) as pack:
+        packed = rate(lambda n: ((cold / f"empty{order[n]}").read_bytes(), os.pread(pack.fileno(), size, order[n] * size)), count)
+    bounded(record, "reading files of 16 KiB from the metadata / as if packed into a span", kept / packed, "x", ">= 1", f"{kept:.0f}/s, packed {packed:.0f}/s")
+
+
 def bench(record: Record, quick: bool) -> None:
     rounds, files, count = (1, 300, 50) if quick else (3, 5000, 1000)
     with Cluster(disks=8, shards=8, replicas=3) as c:
@@ -150,6 +163,7 @@ def bench(record: Record, quick: bool) -> None:
         run("tar", "cf", archive, "-C", "/usr", "include/linux" if quick else "include", timeout=300)
         os.sync()
         single(c.another_mount("noleases"), record, count)
+        where_data_stays(c, mounts["durable=close"], record, count)
         between_mounts(c, record, count // 20)
         found: dict[str, list[dict[str, float]]] = {option: [] for option in (*mounts, "through")}
         for n in range(rounds):

@@ -97,11 +97,13 @@ def whether_there_is_room_is_for_the_folders_own_policy_to_say():
         for disk in others:
             c.skua("admin", "set-read-only", "--disk", disk)
         files, _, _ = fill(f"{m}/two")
+        os.mkdir(f"{m}/one")  # one of the two disks may have more room left than the other
+        c.skua("policy", "set", "/one", "scheme=1+0")
 
         def two_are_full():  # what the last one had stored in vain is room again
             nonlocal files
             files += 1
-            store(f"{m}/two/fill{files}", BYTES[:4 * MIB])
+            store(f"{m}/one/fill{files}", BYTES[:4 * MIB])
             return sum(d["full"] for d in c.status()["disks"]) == 2
 
         wait_for(two_are_full, 30, "two disks being full")

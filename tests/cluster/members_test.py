@@ -169,7 +169,12 @@ def a_log_whose_last_segment_is_gone_is_set_aside_too():
         settled(c)
         c.skua("put", "/f", input=b"1" * 1000)
         name = leader(c, "shard")
-        wait_for(lambda: any(n.endswith(".sst") for n in os.listdir(f"{c.dir}/{name}/rows")), 20, "rows that say who has copies")
+
+        def flushed():  # a table counts once the manifest, which is written afterwards, names it
+            files = {e.name: e.stat() for e in os.scandir(f"{c.dir}/{name}/rows") if e.name.endswith(".sst") or e.name.startswith("MANIFEST")}
+            manifest = max(st.st_mtime_ns for n, st in files.items() if n.startswith("MANIFEST"))
+            return any(n.endswith(".sst") and st.st_size and st.st_mtime_ns <= manifest for n, st in files.items())
+        wait_for(flushed, 20, "rows that say who has copies")
         c.kill(name)
         log = f"{c.dir}/{name}/log"
         os.remove(f"{log}/{max(n for n in os.listdir(log) if open(f'{log}/{n}', 'rb').read(8) != bytes(8))}")

@@ -23,9 +23,9 @@ def opens_completely(name):
         wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
         c.cluster("down")
         with open(f"{c.dir}/shard-0/FORMAT", encoding="utf-8") as f:
-            assert "format = 4" in f.read()
+            assert "format = 5" in f.read()
         c.up()
-        assert manifest(c.mount()) == stored, "of format 4"
+        assert manifest(c.mount()) == stored, "of the newest format"
         if time.time() < RETAINED_UNTIL:
             c.env["TZ"] = "UTC"
             versions = c.skua("versions", "/versions").stdout.decode().splitlines()
@@ -53,6 +53,11 @@ def a_cluster_of_format_3_opens_completely():
 @promise
 def a_cluster_of_format_4_opens_completely():
     opens_completely("format-4")
+
+
+@promise
+def a_cluster_of_format_5_opens_completely():
+    opens_completely("format-5")
 
 
 if __name__ == "__main__":

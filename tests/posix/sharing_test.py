@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Several mounts agree: watches bring the changes of others, and leases are returned when others need a directory."""
-import contextlib, os, random, signal, sys, tempfile, threading, time
+import contextlib, mmap, os, random, signal, sys, tempfile, threading, time
 from pathlib import Path
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
@@ -72,6 +72,24 @@ def a_file_that_is_opened_after_its_close_elsewhere_is_never_too_short():
         for n in range(1, 600):
             (a / "f").write_bytes(b"x" * n)
             assert len((b / "f").read_bytes()) == n
+
+
+@promise
+def uncommitted_writes_and_mapped_pages_do_not_hide_what_another_mount_commits():
+    with cluster() as c:
+        a, b = top(c), top(c)
+        (a / "f").write_bytes(b"." * 200_000)
+        with open(a / "f", "r+b", 0) as there, open(b / "f", "r+b", 0) as here, mmap.mmap(here.fileno(), 4096) as page:
+            assert page[:4] == b"...." and len(here.read()) == 200_000
+            os.pwrite(here.fileno(), b"x", 100_000)
+            os.pwrite(there.fileno(), b"AAAA", 0)
+            os.pwrite(there.fileno(), b"TAIL", 200_000)
+            os.fsync(there.fileno())
+            wait_for(lambda: page[:4] == b"AAAA", 5, "the change in the mapped page")
+            assert here.seek(0, os.SEEK_END) == 200_004
+            page[4:8] = b"BBBB"
+            here.write(b"END")
+        assert (a / "f").read_bytes() == b"AAAABBBB".ljust(100_000, b".") + b"x".ljust(100_000, b".") + b"TAILEND"
 
 
 @promise
@@ -177,6 +195,24 @@ def a_file_whose_commit_failed_after_its_close_replaces_nothing():
             assert run("sync", path, check=False).returncode != 0, path
         assert (folder / "good").read_text() == "good"
         os.unlink(folder / "new")
+
+
+@promise
+def no_change_overtakes_a_large_file_with_durable_fsync():
+    with cluster() as c:
+        a, b = top(c, "durable=fsync"), top(c, *NO_CACHES)
+        for n, change in enumerate((Path.touch, Path.mkdir, lambda path: path.symlink_to("data"), lambda path: run("flock", path, "true"))):
+            marker = threading.Thread(target=change, args=(a / f"done{n}",))
+            with contextlib.ExitStack() as disks:
+                for disk in range(3):
+                    disks.enter_context(stopped(c.pid(f"blocks-{disk}")))
+                (a / f"data{n}").write_bytes(bytes(300_000))
+                marker.start()
+                marker.join(0.3)
+                assert f"done{n}" not in os.listdir(b)
+            marker.join()
+            wait_for(lambda: f"done{n}" in os.listdir(b), 30, "the marker")
+            assert (b / f"data{n}").stat().st_size == 300_000
 
 
 def take_turns(mounts, seed, turns, between):

@@ -42,6 +42,7 @@ def one_round(c, transport, seed, big, operations):
 def rounds(transport, big, count, operations):
     require_mount()
     with Cluster() as c:
+        c.wait_for_level()
         for n in range(count):
             started = time.monotonic()
             one_round(c, transport, SEED + n, big, operations)

@@ -1,5 +1,6 @@
 #include "tests/sim/block_model.h"
 
+#include "core/data/checksum.h"
 #include "core/data/receipt.h"
 #include "shard/messages.h"
 #include "tests/sim/cluster.h"
@@ -120,7 +121,11 @@ void BlockLife::receive(u32, bool, net::Message message, Answer answer) {
     blocks::Request request;
     if (message.kind != net::Kind::kBlocks || !wire::decode(message.body, request))
         return answer(Error(Code::Invalid, "not here"));
-    if (auto* w = std::get_if<blocks::WriteBlock>(&request)) return write(*w, std::move(answer));
+    if (auto* w = std::get_if<blocks::WriteBlock>(&request)) {
+        if (!message.payload.empty()) model_.cluster.block_bytes[w->sum] = message.payload;
+        return write(*w, std::move(answer));
+    }
+    if (auto* r = std::get_if<blocks::ReadBlock>(&request)) return answer(read(*r));
     if (auto* h = std::get_if<blocks::HaveBlocks>(&request)) {
         blocks::HaveBlocks::Reply reply;
         for (const BlockId& id : h->blocks) {
@@ -130,6 +135,20 @@ void BlockLife::receive(u32, bool, net::Message message, Answer answer) {
         return answer(answerOf(reply));
     }
     answer(answerOf(blocks::Info::Reply{}));
+}
+
+Result<net::Message> BlockLife::read(const blocks::ReadBlock& request) const {
+    const auto block = model_.blocks.find(request.id);
+    if (block == model_.blocks.end()) return Error(Code::NotFound, "no such block");
+    const auto bytes = model_.cluster.block_bytes.find(block->second.sum);
+    if (bytes == model_.cluster.block_bytes.end()) return Error(Code::Corrupt, "the block is damaged");
+    const Buffer pages = bytes->second.slice(request.offset, request.length);
+    blocks::ReadBlock::Reply reply;
+    reply.sums.resize(request.length / kPage);
+    makePageSums(request.id, request.offset / kPage, pages.data(), reply.sums);
+    net::Message message = answerOf(reply);
+    message.payload = pages;
+    return message;
 }
 
 void BlockLife::receipt(const BlockId& id, const Answer& answer) {
@@ -142,6 +161,8 @@ void BlockLife::receipt(const BlockId& id, const Answer& answer) {
 
 Receipt BlockLife::receiptOf(const BlockId& id, u64 sum) const {
     Receipt receipt{model_.service, model_.incarnation, id, kPage, sum, {}};
+    if (const auto bytes = model_.cluster.block_bytes.find(sum); bytes != model_.cluster.block_bytes.end())
+        receipt.length = static_cast<u32>(bytes->second.size());
     sealReceipt(model_.cluster.keys.receiptKey(model_.service), receipt);
     return receipt;
 }

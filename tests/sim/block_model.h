@@ -1,4 +1,4 @@
-// BlockModel: a block service without bytes: ids, lengths, sums, and what is durable of it. It does what
+// BlockModel: a block service that mostly has no bytes: ids, lengths, sums, and what is durable of it. It does what
 // blocks/ does about their fate: receipts under the production keys once a block is durable, garbage pulled
 // and erased before DoneGarbage, the sweep by Fate. A crash loses what was not synced: blocks without a
 // receipt, erasures that were not reported, fates that were heard.
@@ -65,6 +65,7 @@ public:
 
 private:
     void write(const blocks::WriteBlock& request, Answer answer);
+    Result<net::Message> read(const blocks::ReadBlock& request) const;
     void receipt(const BlockId& id, const Answer& answer);
     Receipt receiptOf(const BlockId& id, u64 sum) const;
     bool takesBlocks() const; // the map says so

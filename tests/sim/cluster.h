@@ -107,8 +107,9 @@ struct Cluster {
     Promises promises;
     std::vector<std::unique_ptr<Machine>> machines; // registry, coordinator, shards
     std::vector<std::unique_ptr<BlockModel>> services;
-    std::unique_ptr<Spans> spans; // if disks are lost
-    u32 nodes = 0;                // numbers given out
+    std::map<u64, Buffer> block_bytes; // by sum; only of blocks that were written with bytes (editors.h)
+    std::unique_ptr<Spans> spans;      // if disks are lost
+    u32 nodes = 0;                     // numbers given out
 };
 
 } // namespace skua::sim

@@ -87,6 +87,14 @@ Task<> Lockers::take(Life life, u32 number, InodeId file) {
     client::FileLocks& locks = life->client.metadata.locks();
     FileLock lock;
     lock.owner = 1;
+    if (file == files_[0]) lock.kind = LockKind::kRange;
+    // After so many, the client takes a lock lease.
+    for (u64 n = lock.kind == LockKind::kRange && random_.oneIn(3) ? 2 * random_.below(16) : 0; n > 0 && !life->dead; n--) {
+        lock.type = n % 2 == 0 ? LockType::kExclusive : LockType::kNone;
+        const auto brief = co_await locks.set(file, lock);
+        if (!brief) break;
+        if (!*brief && n % 2 == 0) world_.count("a client grants a lock under its lock lease");
+    }
     lock.type = LockType::kExclusive;
     auto taken = co_await locks.set(file, lock);
     if (life->dead) co_return Ok{};

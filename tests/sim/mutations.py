@@ -13,7 +13,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 COPY = os.path.join(ROOT, "build/mutations")
 SEEDS, FROM = int(os.environ.get("SEEDS", "500")), int(os.environ.get("FROM", "1"))
 GROUP, VOTE, LEAD, HEAD = "raft/group.cc", "raft/group_vote.cc", "raft/group_lead.cc", "raft/group.h"
-EDIT, REPAIRS = "shard/contents_edit.cc", "shard/repairs.cc"
+BLOCKS, REPAIRS = "shard/contents_blocks.cc", "shard/repairs.cc"
 SESSION, BATCH = "client/lease_session.cc", "shard/ops/commit_batch.cc"
 MUTATIONS = [
     ("vote twice in a term", [(VOTE, "(vote_.store == 0 || vote_ == m.from) &&", "")], None),
@@ -41,8 +41,10 @@ MUTATIONS = [
     ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t, op)) return Skip{};", "case 2: if (!changesParent(t, op)) return unlockEntry(op.to_dir, op.to_name);")], None),
     ("two directory moves at once", [("cdc/state.cc", "if (moveHolder(r) != id) {", "if (false) {")], "cdc_test:CoordinatorTest.DirectoriesAreMovedOneAtATime"),
     ("erase while the reservation lives", [("shard/contents_blocks.cc", "reservations::isToCome(counters, b.reservation) || Reservations::has(r.rows, {b.reservation})", "reservations::isToCome(counters, b.reservation)")], "shard_content_test:ShardContent.FateIsKeepWhileTheReservationLives"),
-    ("replace without checking the old id", [(EDIT, "if (old.id != op.old_id) return Error(Code::Conflict, \"another block stands there by now\");", "")], None),
-    ("erase before replace", [(EDIT, "if (old.service.value != 0) replaced.push_back(old); old = op.block;", "old = op.block; replaced.push_back(old);")], None),
+    ("replace without checking the old id", [(BLOCKS, "if (old.id != op.old_id) return Error(Code::Conflict, \"another block stands there by now\");", "")], None),
+    ("erase before replace", [(BLOCKS, "if (old.service.value != 0) replaced.push_back(old);", "replaced.push_back(op.block);")], None),
+    ("a fold removes later patches", [("shard/patches.cc", "if (page.generation <= seen)", "if (page.generation.value > 0)")], None),
+    ("an old fold replaces newer spans", [("shard/patches.cc", "return window && window->since <= seen;", "return true;")], None),
     ("two blocks in one failure domain", [(REPAIRS, "if (b.service == disk || disks.domain(b.service) == domain) {", "if (b.service == disk) {"),
                                           (REPAIRS, "if (disks.domain(b.service) != 0 && disks.domain(b.service) == disks.domain(op.block.service))", "if (false)")], None),
     ("a drain ignores staged spans", [("shard/ops/get_repairs.cc", "[&](const OnServiceKey&, const OnService&) {", "[&](const OnServiceKey& key, const OnService&) { if (Staged::has(r.rows, {key.content})) return true;"),
@@ -58,7 +60,8 @@ MUTATIONS = [
 ]
 LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
-EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long"} | REPAIR | LEASES
+EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long",
+         "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
 # Only what has changed is compiled for each bug.

@@ -3,6 +3,7 @@
 #include <time.h>
 #include "core/data/geometry.h"
 #include "tests/sim/disk_faults.h"
+#include "tests/sim/editors.h"
 #include "tests/sim/lockers.h"
 #include "tests/sim/tenants.h"
 #include "tests/sim/verify.h"
@@ -34,6 +35,7 @@ public:
         if (disks_) disks_->end();
         if (lockers_) lockers_->end();
         if (tenants_) tenants_->end();
+        if (editors_) editors_->end();
         for (auto& m : cluster_.machines) m->crash();
         for (auto& s : cluster_.services) s->crash();
         // Their tasks end by their limits.
@@ -101,7 +103,8 @@ private:
     }
 
     void story() {
-        if (options_.rush) cluster_.segment_bytes = 4u << 20; // who was away is sent much at once
+        // A member that was away is sent much at once. Lockers and editors, in the even seeds, log more than workers.
+        if (options_.rush || options_.seed % 2 == 0) cluster_.segment_bytes = 4u << 20;
         if (!options_.rush && !options_.calm && cluster_.releases.oneIn(3)) cluster_.beginMixed();
         cluster_.start(world_.random.oneIn(3) ? chaos_ : Faults{});
         makeArenas();
@@ -150,6 +153,7 @@ private:
             tenants_ = std::make_unique<Tenants>(cluster_);
             tenants_->begin();
         }
+        if (options_.seed % 4 == 0 && !options_.rush) editors_ = std::make_unique<Editors>(cluster_);
         chaosSoon();
         if (cluster_.mixed) upgradesSoon();
         if (!options_.calm) nights_ = 1 + static_cast<u32>(world_.random.below(2));
@@ -367,6 +371,7 @@ private:
         if (disks_) disks_->heal();
         if (lockers_) lockers_->end();
         if (tenants_) tenants_->end();
+        if (editors_) editors_->end();
         cluster_.network.heal();
         for (auto& m : cluster_.machines) m->kv.unspoil();
         cluster_.upgradeAll();
@@ -396,6 +401,7 @@ private:
     std::unique_ptr<DiskFaults> disks_;
     std::unique_ptr<Lockers> lockers_;
     std::unique_ptr<Tenants> tenants_;
+    std::unique_ptr<Editors> editors_;
 };
 
 } // namespace

@@ -17,7 +17,8 @@ NOT_HERE = {"probe " + p for p in ("a member goes on alone, by a human's word", 
 RARE = {"probe " + p for p in ("a client hears of its change before another shard has counted",
                                "a message between shards overtakes another", "an empty directory has a locked name",
                                "a snapshot was installed, and the log not yet begun anew")}
-SHARING = ("a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
+SHARING = ("a file is folded", "an editor compares its file", "a client grants a lock under its lock lease",
+           "a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
            "a watched directory has changed")
 CHUNK = 10          # seeds of a process: a failure hides at most these from the test
 failed = False
@@ -65,7 +66,7 @@ for what, n in sorted(counts.items()):
 print(f"{CALM + RUNS} seeds: {calm_hours + hours} h simulated in {seconds:.0f} s, {3600 * (calm_hours + hours) / seconds:.0f} simulated seconds a second")
 if all_good and RUNS >= 50:
     never = [what for what in SHARING if counts[what] == 0]
-    report(not never, "clients have used locks, leases and watches", "never: " + "; ".join(never))
+    report(not never, "clients have used locks, leases, watches and folds", "never: " + "; ".join(never))
 if all_good and RUNS >= 100:
     never = [what for what, n in counts.items() if n == 0 and what not in NOT_HERE and (LONG or what not in RARE)]
     report(not never, "every fault and every PROBE was seen", "never: " + "; ".join(never))

@@ -43,7 +43,7 @@ void Spans::applied(GroupId group, const raft::Command& command, const raft::Out
 void Spans::comes(const SpanRecord& span) {
     const auto any = std::ranges::find_if(span.blocks, [](const BlockRef& b) { return b.service.value != 0; });
     if (any == span.blocks.end()) return;
-    const Place place{any->id.content, span.offset};
+    const Place place{any->id.content, span.origin()};
     if (std::ranges::count_if(span.blocks, [&](const BlockRef& b) { return good(b); }) >= span.geometry.data) late_.erase(place);
     else if (late_.insert(place).second) cluster_.world.count("a span comes whose disks were lost before");
 }
@@ -83,7 +83,7 @@ std::string Spans::trouble(const SpanRecord& span) const {
         const std::string which = fmt::format("block {} of the span at {}", index++, span.offset);
         if (b.service.value == 0) return which + " was left out";
         const std::string named = fmt::format("{} ({}, disk {})", which, show(b.id), b.service.value);
-        if (late_.contains({b.id.content, span.offset})) return {};
+        if (late_.contains({b.id.content, span.origin()})) return {};
         if (b.bad) return named + " is bad";
         if (!good(b)) return named + " is not there";
         if (state(b.service) != registry::DiskState::kUp) return named + " is on a disk that is not up";

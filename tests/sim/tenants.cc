@@ -13,6 +13,12 @@ Task<> doze(ClientLife& life, u64 ns) {
     co_return Ok{};
 }
 
+Task<> countIfMoved(ClientLife& life, cdc::Rename rename, u32& moved) {
+    const auto done = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, rename);
+    moved += done.has_value();
+    co_return Ok{};
+}
+
 void evict(const std::weak_ptr<ClientLife>& tenant) {
     if (const auto life = tenant.lock(); life && !life->dead) life->die();
 }
@@ -59,6 +65,8 @@ Task<> Tenants::work(std::shared_ptr<ClientLife> life, Tenant& me) {
             const std::string name = fmt::format("tenants-{}", ++names_);
             const auto made = co_await life->client.metadata.mkdir(kRoot, name, 0755, kTenantOwner);
             if (made && home_.none()) home_ = made->inode;
+        } else if (random_.oneIn(10)) {
+            co_await moveCrosswise(*life);
         } else if (rooms_.empty() || random_.oneIn(3)) {
             co_await fill(*life, me);
         } else if (random_.oneIn(3)) {
@@ -127,6 +135,28 @@ Task<> Tenants::visit(ClientLife& life, Tenant& me, Room& room) {
     if (count < before.durable) world_.fail("names are gone that were seen or synced");
     room.durable = std::max(room.durable, count);
     room.incomplete = room.incomplete || count < before.made;
+    co_return Ok{};
+}
+
+// Each goes below a child of the other, so that the two renames share no name and no directory.
+Task<> Tenants::moveCrosswise(ClientLife& life) {
+    std::vector<cdc::Rename> renames(2);
+    for (std::size_t i = 0; i < 2; i++) {
+        cdc::MakeDir make{home_, fmt::format("crossed-{}", ++names_), 0755, 1, 1};
+        const auto top = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, make);
+        if (!top) co_return Ok{};
+        renames[i].from_dir = home_;
+        renames[i].from_name = renames[i].to_name = make.name;
+        renames[i].moved = make.dir = top->made.inode;
+        const auto child = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, make);
+        if (!child) co_return Ok{};
+        renames[1 - i].to_dir = child->made.inode;
+    }
+    u32 moved = 0;
+    TaskGroup both;
+    for (const cdc::Rename& rename : renames) both.spawn(countIfMoved(life, rename, moved));
+    co_await both.all();
+    if (moved == 2) world_.fail("two directories were moved into each other");
     co_return Ok{};
 }
 

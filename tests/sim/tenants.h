@@ -5,6 +5,7 @@
 //   - A directory has a prefix of what its holder made, and never less than somebody has seen or synced.
 //   - A visitor sees everything that the holder had made before, or the holder is told of a loss.
 //   - A client whose watch is alive hears of every change to what it has looked at.
+//   - Of two directories that are moved into each other at the same time, only one moves.
 #pragma once
 
 #include <deque>
@@ -37,6 +38,7 @@ private:
     Task<> fill(ClientLife& life, Tenant& me);
     Task<> visit(ClientLife& life, Tenant& me, Room& room);
     Task<> watch(ClientLife& life, Tenant& me);
+    Task<> moveCrosswise(ClientLife& life);
     void mishap(ClientLife& life, Tenant& me);
 
     Cluster& cluster_;

@@ -21,6 +21,10 @@ with open_stored(f"format-{LEVEL - 1}") as c:
     folder = f"{c.mount('-o', 'durable=fsync')}/level-{LEVEL}"
     run("sh", "-ec", """mkdir -p leased/a leased/gone acl; cd leased; rmdir gone; seq 9000 > small; cp small a/copy; mv a/copy a/moved
                         ln small hard; ln -s small link; seq 8000 > a/moved; cd ../acl; setfacl -m d:u:1001:rw .; echo x > f""", cwd=folder)
+    c.skua("policy", "set", f"/level-{LEVEL}/acl", "quota=1M")
+    run("sh", "-ec", """yes edited | head -c 1500000 > edited; sync edited  # partial spans, a patch, and a patch over a hole
+                        yes span | dd of=edited bs=300000 seek=1 count=1 iflag=fullblock conv=notrunc,fsync
+                        echo patch | dd of=edited bs=4093 seek=1 conv=notrunc,fsync; seq 2000 >> edited""", cwd=folder)
     with open(f"{folder}/leased/small", encoding="ascii") as f:
         fcntl.flock(f, fcntl.LOCK_EX)
     c.unmount()

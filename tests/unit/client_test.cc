@@ -558,11 +558,13 @@ TEST(Edit, TwoWritersOfOneFileMergeTheirRanges) {
 
 TEST(Edit, WhatATryHadStoredThatMetAnotherEditIsGivenBackAtOnce) {
     World w;
+    w.transport.map.map->policy.inline_most = 1; // no patches
+    w.publishMap();
     editTwice(w, "/f", World::bytes(6u << 20));
     (void)w.run(w.client.metadata.usage()); // by then it has been asked
     EXPECT_EQ(w.transport.asked["AbandonBlocks"], 1u);
-    // 6 of that try; those that the two edits replaced are kept for readers.
-    EXPECT_EQ(w.run(w.client.metadata.usage())->garbage_blocks, 6u);
+    // The three copies of that try; blocks that the two edits replaced are kept for readers.
+    EXPECT_EQ(w.run(w.client.metadata.usage())->garbage_blocks, 3u);
 }
 
 TEST(Edit, AnOldReaderKeepsReadingWhatItOpened) {

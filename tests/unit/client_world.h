@@ -170,9 +170,9 @@ private:
         return o;
     }
     net::Keys keys_;
-    std::shared_ptr<shard::Disks> shardDisks = std::make_shared<shard::Disks>();
 
 public:
+    std::shared_ptr<shard::Disks> shardDisks = std::make_shared<shard::Disks>();
     VirtualClock clock;
     PureCluster cluster;
     FakeTransport transport;

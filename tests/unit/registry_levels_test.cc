@@ -150,6 +150,17 @@ TEST_F(RegistryLevels, AServerThatIsAwayKeepsItFromRisingUntilItsDisksAreConfirm
     EXPECT_EQ(levels().level, 3u);
 }
 
+TEST_F(RegistryLevels, LevelFiveWaitsForADayAfterTheLastOldClient) {
+    for (auto& [_, process] : all) process.level = 5;
+    machine.sawOlderClient(4);
+    run(kHour);
+    EXPECT_EQ(levels().level, 2u);
+    EXPECT_NEAR(static_cast<double>(levels().rises_in_ms), 23 * 3'600'000.0, 5'000);
+    now.age.value += 23 * kHour;
+    run(11 * kMinute);
+    EXPECT_EQ(levels().level, 5u);
+}
+
 TEST_F(RegistryLevels, AShortRestartDoesNotBeginTheTenMinutesAgain) {
     run(8 * kMinute);
     all["shard-0"].runs = false;

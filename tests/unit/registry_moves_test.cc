@@ -77,6 +77,29 @@ TEST_F(RegistryMoves, ALostServerLosesOneGroupAfterTheOtherAndReturnsEmpty) {
     EXPECT_TRUE(problems(kv).empty());
 }
 
+TEST_F(RegistryMoves, AMetadataServerIsInTheRackOfTheBlockServerOnItsMachine) {
+    for (const char* n : {"0", "1", "2", "3"})
+        ASSERT_TRUE(ask(Register{
+            std::string("blocks-") + n, ServerRole::kBlocks, {std::string("shard-") + n + ":2"}, n[0] == '3' ? "0" : n, 0}));
+    add();
+    pass(200);
+    EXPECT_EQ(copies(), (Counts{2, 4, 4, 2}));
+}
+
+TEST_F(RegistryMoves, AGroupReplacesAMinorityThatTheRecoveryOfAnotherHasShutOut) {
+    add();
+    GroupRow group = groups().back();
+    group.learners.push_back({all[3].id, 103});
+    store::Transaction t(kv);
+    Context c{t, now(), metaOf(kv)};
+    c.now.level = kLevel;
+    for (const auto& [store, expected] : {std::pair(100u, Code::Ok), std::pair(101u, Code::Stale)}) {
+        Barred::put(t, {store}, {});
+        group.configuration++;
+        EXPECT_EQ(registry::apply(c, SetGroup{group}).code(), expected);
+    }
+}
+
 TEST_F(RegistryMoves, NothingMovesWithoutAMajority) {
     add();
     silent = {1, 2};

@@ -39,10 +39,11 @@ TEST(Rights, AClientOnlyReadsTheRegistry) {
 TEST(Rights, AClientDoesNotSpeakForServersToShardsAndCoordinators) {
     const shard::Shard shard(kKeys);
     const auto files = allowed<shard::Request>(shard);
-    for (const char* of_servers : {"Fate", "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService",
-                                   "TakeRepairs", "TakeMoves", "Deliver", "Step", "Purge", "Delivered"})
+    for (const char* of_servers :
+         {"Fate", "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService", "TakeRepairs", "TakeMoves",
+          "Deliver", "Step", "Purge", "Delivered", "ReportQuota", "FreeSooner"})
         EXPECT_FALSE(files.contains(of_servers)) << of_servers;
-    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 12);
+    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 14);
     EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 2);
 }
 

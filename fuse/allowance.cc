@@ -1,0 +1,141 @@
+#include "fuse/allowance.h"
+
+#include <utility>
+#include "fuse/mount.h"
+
+namespace skua::fuse {
+
+namespace {
+constexpr u64 kRenewClaimEvery = kSecond;
+constexpr u64 kRenewalsPerLook = 10; // for files that other clients have removed
+
+Task<Result<client::Ranges>> holesIn(Content& content, u64 from, u64 to) {
+    client::Ranges holes;
+    holes.add(std::max(from, content.size()), to);
+    to = std::min(to, content.size());
+    while (from < to) {
+        auto data = co_await content.seek(from, true);
+        if (data.code() == Code::NoAttribute) data = to;
+        CO_TRY_OK(data);
+        holes.add(from, std::min(*data, to));
+        if (*data >= to) break;
+        CO_TRY(from, co_await content.seek(*data, false));
+    }
+    co_return holes;
+}
+} // namespace
+
+u64 growthOf(const Node& node, u64 more, u64 size) {
+    const Content* content = node.content.get();
+    if (!content || node.dropped || node.unlinked) return 0;
+    const u64 before = node.attributes.stored, kept = content->noBase() ? 0 : before;
+    const u64 after = std::min(std::max(size, content->size()), kept + content->overlay().bytes() + more);
+    return after - std::min(after, before);
+}
+
+InodeId Allowance::quotaOf(const Node& node) const { return mount_.client.metadata.lastPolicyOf(node.dir).quota_root; }
+
+u64 Allowance::promised(const Node& node) const {
+    const auto at = promises_.find(node.ino);
+    return at == promises_.end() ? 0 : at->second.holes.bytes();
+}
+
+u64 Allowance::promisedIn(InodeId quota) const {
+    const auto at = promisedByQuota_.find(quota);
+    return at == promisedByQuota_.end() ? 0 : at->second;
+}
+
+Task<Result<>> Allowance::checkQuota(NodePtr node, u64 more) {
+    const InodeId quota = quotaOf(*node);
+    if (quota.none()) co_return Ok{};
+    std::set<NodePtr>& dirty = dirty_[quota];
+    std::erase_if(dirty, [](const NodePtr& other) { return growthOf(*other) == 0 && other->lock.free() > 0; });
+    dirty.insert(node);
+    if (more == 0) co_return Ok{};
+    shard::Amount all{more + promisedIn(quota), 0};
+    for (const NodePtr& one : dirty) all.bytes += growthOf(*one);
+    co_return co_await mount_.client.metadata.quotas().check(quota, all);
+}
+
+Task<Result<>> Allowance::admit(NodePtr node, u64 from, u64 to) {
+    if (node->dropped) co_return Ok{};
+    const auto promise = promises_.find(node->ino);
+    const u64 covered = promise == promises_.end() ? 0 : promise->second.holes.bytesIn(from, to);
+    const u64 growth = growthOf(*node, to - from, to) - growthOf(*node), rest = growth - std::min(growth, covered);
+    const bool has_promise = promise != promises_.end();
+    auto fits = co_await checkQuota(node, rest);
+    if (fits.code() == Code::OverQuota) { // in a sparse file, the growth was only an estimate
+        CO_TRY(const client::Ranges holes, co_await holesIn(*node->content, from, to));
+        if (holes.bytes() <= covered) fits = Ok{};
+    }
+    CO_TRY_OK(fits);
+    // A file with a promise may also overwrite what it has written, as far as the disks allow.
+    const bool in_blocks = std::max(to, node->content->size()) > kMaxInline;
+    if (has_promise && (covered == to - from || to <= node->content->size())) mount_.client.claims.wrote(to - from);
+    else if (in_blocks) { CO_TRY_OK(co_await mount_.client.claims.admit(to - from - covered)); }
+    release(*node, from, to);
+    co_return Ok{};
+}
+
+Task<Result<>> Allowance::promise(NodePtr node, u64 from, u64 to, bool zeroed) {
+    CO_TRY(client::Ranges holes, co_await holesIn(*node->content, from, to));
+    const u64 unstored = holes.bytes();
+    if (zeroed) holes.add(from, to);
+    const u64 stored = holes.bytes() - unstored; // counts towards the quota already
+    if (const auto before = promises_.find(node->ino); before != promises_.end())
+        for (const auto& range : before->second.holes) holes.remove(range.first, range.second);
+    if (holes.bytes() == 0) co_return Ok{};
+    CO_TRY_OK(co_await checkQuota(node, holes.bytes() - std::min(holes.bytes(), stored)));
+    CO_TRY_OK(co_await mount_.client.claims.claim(holes.bytes()));
+    Promise& promise = promises_.try_emplace(node->ino, Promise{node, quotaOf(*node), {}}).first->second;
+    for (const auto& range : holes) promise.holes.add(range.first, range.second);
+    promisedByQuota_[promise.quota] += holes.bytes();
+    if (!std::exchange(keeping_, true)) mount_.start(keepPromises());
+    co_return Ok{};
+}
+
+void Allowance::release(const Node& node, u64 from, u64 to) {
+    const auto at = promises_.find(node.ino);
+    if (at == promises_.end()) return;
+    Promise& promise = at->second;
+    const u64 before = promise.holes.bytes();
+    promise.holes.remove(from, to);
+    mount_.client.claims.release(before - promise.holes.bytes());
+    promisedByQuota_[promise.quota] -= before - promise.holes.bytes();
+    if (promise.holes.bytes() == 0) promises_.erase(at);
+}
+
+void Allowance::releaseIfRemoved(const Node& node) {
+    if (node.attributes.nlink == 0 && node.handles == 0) release(node, 0);
+}
+
+Task<> Allowance::releaseRemovedByOthers() {
+    std::vector<NodePtr> nodes;
+    std::vector<InodeId> inodes;
+    for (const auto& [_, promise] : promises_) {
+        if (promise.node->pending || promise.node->handles > 0) continue;
+        nodes.push_back(promise.node);
+        inodes.push_back(promise.node->id);
+    }
+    const auto now = co_await mount_.client.metadata.getAttrs(std::move(inodes));
+    for (std::size_t i = 0; now && i < nodes.size(); i++)
+        if (!(*now)[i] || (*now)[i]->nlink == 0) release(*nodes[i], 0);
+    co_return Ok{};
+}
+
+Task<> Allowance::keepPromises() {
+    client::Claims& claims = mount_.client.claims;
+    TaskGroup look; // a shard that is away must not hold up the renewals
+    for (u64 round = 1; claims.active() && !stop_.isSet(); round++) {
+        auto waiting = stop_.wait(mount_.clock, kRenewClaimEvery);
+        const bool stopping = co_await waiting;
+        while (stopping && !promises_.empty()) release(*NodePtr(promises_.begin()->second.node), 0);
+        co_await claims.renew();
+        if (round % kRenewalsPerLook == 0 && look.running() == 0) look.spawn(releaseRemovedByOthers());
+    }
+    keeping_ = false;
+    co_await look.all();
+    co_return Ok{};
+}
+
+} // namespace skua::fuse

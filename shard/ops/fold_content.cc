@@ -1,0 +1,34 @@
+// FoldContent, GetPatched: patches become spans (shard/patches.h).
+#include "shard/contents.h"
+#include "shard/inodes.h"
+#include "shard/ops/apply.h"
+
+namespace skua::shard {
+
+template <>
+Result<GetPatched::Reply> read(const Reading& r, const GetPatched& op) {
+    TRY_OK(raft::levelAllows(r.now, kEditsLevel));
+    GetPatched::Reply reply;
+    Windows::scan(r.rows, ContentPrefix{op.content}, [&](const WindowKey& key, const WindowRow& row) {
+        reply.windows.push_back({key.window * kPatchWindow, row.pages});
+        return true;
+    });
+    return reply;
+}
+
+template <>
+Result<> admit(const Reading& r, const FoldContent& op) {
+    return contents::checkProofs(r, op.spans, kMostSpansPerEdit);
+}
+
+template <>
+Result<Done> apply(Context& ctx, const FoldContent& op) {
+    if (!op.inode.isFile()) return Error(Code::Invalid, show(op.inode) + " is not a regular file");
+    TRY(Inode inode, inodes::load(ctx.config, ctx.rows, op.inode));
+    const u64 before = inode.stored;
+    TRY_OK(contents::fold(ctx, op, inode));
+    if (inode.stored != before) inodes::store(ctx, op.inode, inode);
+    return Done{};
+}
+
+} // namespace skua::shard
