@@ -197,7 +197,8 @@ Task<Result<>> Membership::heartbeat() {
         registry::DiskHint hint;
         hint.id = info.service;
         hint.up = service_.disks()[i]->store->present();
-        hint.free = service_.disks()[i]->takesBlocks() ? info.free : 0;
+        // Shards purge past versions for full disks, so a full disk must not look like one that refuses blocks.
+        hint.free = service_.disks()[i]->takesBlocks() ? std::max<u64>(info.free, 1) : 0;
         hint.used = info.used;
         hint.blocks = info.blocks;
         hint.errors = info.errors;

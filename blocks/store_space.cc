@@ -237,7 +237,7 @@ Task<Result<>> Store::removeSegment(u32 segment) {
 
 // Other disks and programs may share the file system, so a disk does not keep much more than it uses.
 Task<> Store::returnSpareSpace() {
-    // An administrator who has started the server with an old index by mistake gets time to notice, unless blocks are written.
+    // With an outdated index, used slots look free. Ten minutes let an administrator notice that; new blocks end the wait.
     const u64 used_at_first = usedBytes_, patient_until = ring_.now().value + 10 * kMinute;
     for (bool trimmed = false;;) {
         auto rest = stopping_.wait(ring_, trimmed && !busyNow() ? kIdleCheckNs : kSecond);
@@ -246,7 +246,7 @@ Task<> Store::returnSpareSpace() {
         trimmed = false;
         // With a notice, the index may be an older copy that does not know all blocks.
         if (!notice_.empty() || slots_.spareBytes() <= mostSpare()) continue;
-        if (usedBytes_ == used_at_first && used_at_first > 0 && ring_.now().value < patient_until && mostSpare() > 0) continue;
+        if (writtenBytes_ == 0 && used_at_first > 0 && ring_.now().value < patient_until && mostSpare() > 0) continue;
         co_await making_.acquire();
         if (const auto segment = slots_.segmentWithMostSpare()) {
             const auto done = co_await trim(*segment);

@@ -18,6 +18,7 @@ constexpr u64 kAtOnce = 1 * kSecond;    // a connection that fails within it was
 constexpr u64 kRefusedFor = 5 * kSecond;
 constexpr u64 kTriedAnyway = 1u << 20; // disks of releases up to level 4 may take such blocks although they report no room
 constexpr u64 kTriedUnsaid = 8u << 10; // of those, what roomIn() promises: they need no slot
+constexpr u64 kNearlyFull = 64u << 20;
 constexpr u64 kShortAnew = 10 * kSecond;
 constexpr u64 kWaitSaidAfter = 1 * kSecond; // a service that is started anew is nothing to speak of
 constexpr std::size_t kNamedMost = 8;       // disks in one message
@@ -107,7 +108,24 @@ void Services::refused(BlockServiceId service, u64 bytes) {
     const bool before = h.refused_until.value > clock_.now().value;
     h.refused_bytes = before ? std::min(h.refused_bytes, bytes) : bytes;
     h.refused_until = Monotonic{clock_.now().value + kRefusedFor};
+    if (!before) h.room = 0;
+    h.room_until = h.refused_until;
     candidatesEdition_ = ~0ull;
+}
+
+Task<> Services::askForRoom(BlockServiceId service) {
+    Health& h = health_[service.value];
+    const Service* known = cluster_.service(service);
+    const bool refused = h.refused_until > clock_.now() && h.refused_bytes != 0;
+    if (!known || h.failures != 0 || (!refused && known->free >= kNearlyFull)) co_return Ok{};
+    blocks::Info request;
+    request.service = service;
+    const auto answer = co_await ask(service, request, Buffer(), 2 * kSecond);
+    if (!answer || answer->reply.disks.empty()) co_return Ok{};
+    h.room = answer->reply.disks[0].free;
+    h.room_until = Monotonic{clock_.now().value + kRefusedFor};
+    candidatesEdition_ = ~0ull;
+    co_return Ok{};
 }
 
 // Whether one that failed is back, asked at nobody's expense.
@@ -220,10 +238,10 @@ const std::vector<Candidate>& Services::candidates() {
     std::map<std::string_view, u64> room;
     for (const Candidate& c : candidates_)
         if (c.writable) {
-            // Who refused a block of any size has less than its report, which is seconds old, says.
-            const auto h = health_.find(c.service.value);
-            const bool refused = h != health_.end() && h->second.refused_until.value > now;
-            const u64 said = refused ? kTriedUnsaid : std::max(all.at(c.service.value).free, kTriedUnsaid);
+            u64 said = all.at(c.service.value).free;
+            if (const auto h = health_.find(c.service.value); h != health_.end() && h->second.room_until.value > now)
+                said = std::min(said, h->second.room);
+            said = std::max(said, kTriedUnsaid);
             room[c.domain] = std::max(room[c.domain], std::min(c.free, said));
         }
     roomByDomain_.clear();
@@ -316,7 +334,8 @@ Result<> Services::takes(const Geometry& geometry, u64 bytes) {
                                    std::to_string(s.live) + there + " respond" + s.why);
     if (s.with_room < least)
         return Error(Code::NoSpace, wanted + " disks in different failure domains must have room, but only " +
-                                        std::to_string(s.with_room) + there + " have" + s.why);
+                                        std::to_string(s.with_room) + there + " have" + s.why +
+                                        "; if `skua df` shows past versions, `skua purge -r` frees them");
     return Ok{};
 }
 

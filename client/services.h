@@ -67,6 +67,8 @@ public:
     std::string describe(BlockServiceId service);
     // It takes no blocks of so many bytes (0: none at all): no candidate for those for 5 s.
     void refused(BlockServiceId service, u64 bytes);
+    // After each block: asks a nearly full disk how much room it has left, because its report is seconds old.
+    Task<> askForRoom(BlockServiceId service);
     // Where blocks can go now; rebuilt when the map changes. Latencies are as seen from here.
     const std::vector<Candidate>& candidates();
     // Those too that failed lately but that the map calls up: better tried than a block left out.
@@ -128,6 +130,8 @@ private:
         Monotonic probed;   // last
         Monotonic refused_until;
         u64 refused_bytes = 0; // until then
+        u64 room = 0;          // what askForRoom() has heard
+        Monotonic room_until;
         bool probing = false;
         bool takesNothing(u64 now) const { return refused_until.value > now && refused_bytes == 0; }
     };

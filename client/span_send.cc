@@ -246,6 +246,7 @@ Task<> driveBlock(std::shared_ptr<SpanJob> job, u32 index) {
         if (last->finished && last->error.code == Code::Ok) block.won = last;
         break;
     }
+    for (std::size_t i = 0; i < block.attempts.size(); i++) co_await services.askForRoom(block.attempts[i]->service);
     block.settled = true;
     job->changed.pulse();
     co_return Ok{};

@@ -54,7 +54,7 @@ struct GroupRow {
 struct DiskHint {
     BlockServiceId id;
     bool up = false;        // heard of within 5 s
-    u64 free = 0, used = 0; // bytes
+    u64 free = 0, used = 0; // bytes; from level 5 on, free is 0 only if the disk refuses blocks however much room it has
     u64 blocks = 0;
     u32 errors = 0;
     FIELDS(id, up, free, used, blocks, errors)

@@ -28,14 +28,16 @@ void Disks::install(const registry::ClusterMap& map) {
     policy_ = map.policy;
 }
 
-// Pressure ends retention, so only disks that say they are full may cause it. Silent, dead and draining ones must not.
+// Pressure ends retention, so only disks that say they are full may cause it. Silent and draining ones must not,
+// nor those that have stopped taking blocks after errors. These report no free space at all.
 void Disks::hear(const std::vector<registry::DiskHint>& hints) {
     reports_++;
     std::vector<u64> free, size; // by failure domain
     std::size_t heard = 0, expected = 0;
     for (const registry::DiskHint& hint : hints) {
-        expected += state(hint.id) != registry::DiskState::kRemoved;
-        if (!takesBlocks(hint.id) || !hint.up || hint.free + hint.used == 0) continue;
+        // A replaced disk stays dead for ever. Reclaim checks that no span waits for it.
+        expected += state(hint.id) != registry::DiskState::kRemoved && state(hint.id) != registry::DiskState::kDead;
+        if (!takesBlocks(hint.id) || !hint.up || hint.free == 0) continue;
         heard++;
         free.resize(std::max<std::size_t>(free.size(), domain(hint.id) + 1));
         size.resize(free.size());

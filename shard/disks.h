@@ -21,7 +21,7 @@ enum class Pressure : u8 {
     kNone,
     kShort,     // less than 25 %
     kVeryShort, // less than 5 %
-    kFull,      // less than 1 % or one span, and from then on until 10 % are free again
+    kFull,      // less than 1 % or two spans, and from then on until 10 % are free again
 };
 
 class Disks {

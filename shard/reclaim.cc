@@ -1,7 +1,10 @@
 #include "shard/reclaim.h"
 
+#include <algorithm>
 #include <utility>
 #include "core/base/log.h"
+#include "raft/backup.h"
+#include "shard/candidates.h"
 #include "shard/entries.h"
 #include "shard/expiry.h"
 #include "shard/small_contents.h"
@@ -13,6 +16,7 @@ namespace {
 constexpr u32 kExpiriesPerLook = 256;
 constexpr u64 kBetweenLooks = 50 * kMillisecond;
 constexpr u64 kBetweenRounds = 15 * kSecond; // by then the disks have erased the blocks, and have reported it
+constexpr u64 kAfterPressure = 5 * kMinute;
 constexpr u64 kSooner = kSafeAge - kShortSafeAge;
 constexpr u64 kSizeElsewhere = 64u << 20; // assumed for a file whose inode is in another shard
 
@@ -56,6 +60,12 @@ std::vector<ExpiryKey> nextKeys(const store::Reader& rows, std::optional<ExpiryK
     return found;
 }
 
+// Such a disk may still come back, with its space.
+bool refersToDeadDisk(const store::Reader& rows, const Disks& disks) {
+    const auto dead = [&](BlockServiceId disk) { return disks.state(disk) == registry::DiskState::kDead; };
+    return std::ranges::any_of(servicesIn<OnServices>(rows), dead);
+}
+
 } // namespace
 
 void Reclaim::takeEnded(const store::Reader& rows, Age now, FreeSooner& out) {
@@ -87,7 +97,9 @@ void Reclaim::takeRetained(const store::Reader& rows, Age old_enough_at, FreeSoo
 }
 
 std::optional<FreeSooner> Reclaim::look(const store::Reader& rows, const Disks& disks, u16 shards, Age now) {
-    if (now < nextLook_) return std::nullopt;
+    if (disks.pressure() != Pressure::kNone) until_ = {now.value + kAfterPressure};
+    // After a restore no block is erased, so giving up past versions would free nothing.
+    if (now >= until_ || now < nextLook_ || raft::Restored::has(rows, {})) return std::nullopt;
     nextLook_ = {now.value + kBetweenLooks};
     if (!nextEnded_ && now >= nextRound_ && reports_ != disks.reports()) {
         nextEnded_ = firstOn(rows, Scale::kAge);
@@ -97,7 +109,7 @@ std::optional<FreeSooner> Reclaim::look(const store::Reader& rows, const Disks& 
         bytesLeft_ -= std::min(bytesLeft_, ReplacedTotal::get(rows, {}).value_or(ReplacedTotalRow{}).bytes);
     }
     FreeSooner sooner;
-    if (disks.pressure() < Pressure::kVeryShort) {
+    if (disks.pressure() < Pressure::kVeryShort || (bytesLeft_ > 0 && refersToDeadDisk(rows, disks))) {
         nextRetained_.reset();
         bytesLeft_ = 0;
     }

@@ -4,6 +4,7 @@
 //   Pressure::kVeryShort   past versions that are 30 minutes old lose their retention, those first that would end first
 //   Pressure::kFull        so do those that are one minute old
 //
+// The first of these goes on for five minutes after the pressure has ended, so that all of a purge is freed, not only its start.
 // Retention ends only as far as the rest does not free a twentieth of the capacity; then the disks must report again.
 // Files that a mount holds open stay. The leader chooses; the log entry names the rows, so replicas need no map.
 #pragma once
@@ -14,7 +15,7 @@ namespace skua::shard {
 
 class Reclaim {
 public:
-    // Only under pressure. Looks at a bounded number of rows, and returns what to propose.
+    // Looks at a bounded number of rows, and returns what to propose.
     std::optional<FreeSooner> look(const store::Reader&, const Disks&, u16 shards, Age now);
 
 private:
@@ -22,7 +23,7 @@ private:
     void takeRetained(const store::Reader&, Age old_enough_at, FreeSooner& out);
 
     std::optional<ExpiryKey> nextEnded_, nextRetained_; // where the two searches go on
-    Age nextLook_, nextRound_;
+    Age nextLook_, nextRound_, until_;
     u64 reports_ = 0, bytesLeft_ = 0;            // bytesLeft_: that this round may still take from retention
     bool tookOwn_ = false, takeForeign_ = false; // files whose inodes are in other shards go last, as their size is unknown
 };

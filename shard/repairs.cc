@@ -22,25 +22,6 @@ constexpr std::size_t kTried = 128;                            // spans of a kin
 constexpr double kMemorySeconds = 15;
 constexpr u64 kRetireNs = 10 * kMinute; // after a registry was recovered, disks may be missing in its map for a moment
 
-// The services that a table's keys begin with, found by one step each, however many rows there are.
-template <class Table>
-std::vector<BlockServiceId> servicesIn(const store::Reader& rows) {
-    std::vector<BlockServiceId> found;
-    for (bool more = true; more;) {
-        const BlockServiceId next{found.empty() ? 0 : found.back().value + 1};
-        more = false;
-        Table::scan(
-            rows, typename Table::All{},
-            [&](const typename Table::Key& key, const typename Table::Row&) {
-                found.push_back(key.service);
-                more = key.service.value != ~0u;
-                return false;
-            },
-            typename Table::Key{next, {}});
-    }
-    return found;
-}
-
 std::string whyOf(const BlockRef& block, const Disks& disks) {
     if (block.service.value == 0) return "it was left out when the file was written";
     if (disks.standing(block.service) == Standing::kLost)
@@ -173,7 +154,10 @@ void Repairs::note(ContentId content, const SpanRecord& span, const Disks& disks
     }
     tally.spans++;
     const Place place{content, span.offset};
-    if (underWay_.contains(place)) return;
+    if (const auto task = underWay_.find(place); task != underWay_.end()) {
+        if (task->second.from.value == 0) return;
+        underWay_.erase(task); // repair does not wait for a move, which lasts kMoveNs if its server has died
+    }
     queue_.emplace(damage.spare(span), place);
     if (queue_.size() > kMostQueued) queue_.erase(std::prev(queue_.end()));
 }

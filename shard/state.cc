@@ -347,8 +347,7 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     if (!config(rows)) return;
     leading_->quotas.report(rows, config_->shard, now.age, leader, lastToken_);
     if (!disks_) return;
-    // After a restore no block is erased, so giving up past versions would free nothing.
-    if (disks_->pressure() != Pressure::kNone && now.level >= FreeSooner::kSince && !raft::Restored::has(rows, {}))
+    if (now.level >= FreeSooner::kSince)
         if (auto sooner = leading_->reclaim.look(rows, *disks_, config_->shards, now.age))
             leader.propose(wire::encode(Request(std::move(*sooner))));
     leading_->repairs.look(rows, *disks_, now.age);

@@ -34,6 +34,14 @@ struct Bytes {
     LockUser user;
 };
 
+// An edit inside a file costs only what it changes, so a database can roll back on full disks. Growth is judged by the whole
+// size.
+u64 bytesToStore(const Content& content, const Bytes& what) {
+    const u64 end = what.offset + what.bytes.size(), size = std::max(end, content.size());
+    const bool inside = !content.noBase() && content.committed() && end <= content.committed()->size;
+    return inside ? std::min(size, content.overlay().bytes() + what.bytes.size()) : size;
+}
+
 Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
     Result<> sure = Ok{};
     if (node->locks) sure = co_await checkLocks(mount, node, what.user);
@@ -54,7 +62,7 @@ Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
             node->cachedContent = ContentId(); // its page is at the wrong place
         };
         toTheEnd();
-        auto done = co_await mount.room(node, std::max(what.offset + what.bytes.size(), node->content->size()));
+        auto done = co_await mount.room(node, bytesToStore(*node->content, what));
         if (done) done = co_await mount.allowance.admit(node, what.offset, what.offset + what.bytes.size());
         if (request.answered()) co_return Ok{};
         if (done && request.takesPrivileges()) done = co_await dropPrivileges(mount, node, request.caller());

@@ -77,6 +77,9 @@ def full_disks_are_told_within_seconds_and_work_again_when_there_is_room():
         # Reads and deletes go on, and what is small enough to need no disk is still written.
         assert open(f"{m}/kept", "rb").read() == b"k" * 300_000
         assert open(f"{m}/fill0", "rb").read() == BYTES
+        with open(f"{m}/fill0", "r+b") as f:
+            f.write(b"edited")
+        assert c.skua("cat", "/fill0").stdout == b"edited" + BYTES[6:]
         os.unlink(f"{m}/fill0")
         c.skua("rm", "--now", "/fill1")
         assert not os.path.exists(f"{m}/fill0") and store(f"{m}/tiny", b"x" * 100)[0] == 0
@@ -125,6 +128,42 @@ def a_file_that_could_not_be_stored_can_be_written_again_at_once():
         assert c.skua("cat", "/again").stdout == b"small" * 100
 
 
+def abort_a_write(path, used):
+    """Changes every span after it was sent. The disks cannot take them all a second time, so close() fails."""
+    before, spans = used(), 15
+    fd = os.open(path, os.O_CREAT | os.O_WRONLY)
+    for _ in range(spans):
+        assert os.write(fd, BYTES) == len(BYTES)
+    wait_for(lambda: used() - before >= 1.5 * (spans - 1) * len(BYTES), 30, "the spans on the disks")
+    for n in range(spans):
+        os.pwrite(fd, b"changed", n * len(BYTES))
+    try:
+        os.close(fd)
+        raise AssertionError("the disks took the file twice")
+    except OSError as e:
+        assert e.errno == errno.ENOSPC, e
+
+
+@promise
+def a_file_that_outgrows_the_disks_keeps_all_that_was_written_unless_close_fails():
+    """Which of the two happens depends on whether the mount hears in time that the disks are full."""
+    with Cluster(disks=6, shards=2, options=SMALL) as c:
+        fd, taken = os.open(f"{c.mount()}/long", os.O_CREAT | os.O_WRONLY), 0
+        try:
+            while taken < 1024 * MIB:
+                taken += os.write(fd, BYTES[taken % MIB:MIB])
+            raise AssertionError("the disks never became full")
+        except OSError as e:
+            assert e.errno == errno.ENOSPC, e
+        try:
+            os.close(fd)
+        except OSError as e:
+            assert e.errno == errno.ENOSPC and c.skua("ls", "/").stdout == b"", e
+            wait_for(lambda: sum(d["used"] for d in c.status()["disks"]) < 10 * MIB, 60, "the space of the failed file")
+        else:
+            assert c.skua("cat", "/long").stdout == BYTES[:MIB] * (taken // MIB) + BYTES[:taken % MIB]
+
+
 @promise
 def what_an_aborted_write_took_is_free_again_soon():
     with Cluster(disks=6, shards=2, options=SMALL) as c:
@@ -135,8 +174,7 @@ def what_an_aborted_write_took_is_free_again_soon():
                 done = c.skua("put", "/long", input=BYTES * 40, check=False)
                 assert done.returncode == 1 and b"no space" in done.stderr.lower(), done.stderr
             else:
-                wrong, _ = store(f"{m}/long", BYTES * 40)
-                assert wrong == errno.ENOSPC, wrong
+                abort_a_write(f"{m}/long", used)
             wait_for(lambda: used() < 100 * MIB, 60, f"the room of an aborted {way}")
 
             def fits():

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Quotas, fallocate, and what df says while the disks fill and empty."""
-import errno, json, os, sys, time
+import errno, json, os, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, main, promise, run, wait_for
@@ -122,24 +122,20 @@ def fallocate_keeps_its_space_while_others_fill_the_disks():
 
 
 @promise
-def the_disks_take_what_df_says_and_have_room_again_soon_after_a_purge():
+def the_disks_take_what_df_says_and_give_it_back():
     with Cluster(**SMALL_DISKS) as c:
         c.wait_for_level()
         c.skua("policy", "set", "/", "inline=0")
         m = c.mount()
         promised = free(m)
-        stored = fill(f"{m}/all", 30 * MIB)
-        # For five seconds after a disk has refused a block, the mount sends it only tiny blocks, which are mostly padding.
-        time.sleep(8)
-        stored += fill(f"{m}/all/small", 3 * MIB, 200_000, 20_000, 1000)
+        stored = fill(f"{m}/all", 30 * MIB, 3 * MIB, 200_000, 20_000, 1000)
         assert abs(stored - promised) < 0.05 * promised, (stored, promised)
         wait_for(lambda: free(m) < 0.05 * promised and not c.status()["healthy"], 15, "full disks in df and status")
         run("rm", "-r", f"{m}/all")
         assert json.loads(c.skua("purge", "/all", "--json").stdout)["purged"] > 10
         assert b"waiting to be freed" in c.skua("df").stdout
-        # Shards free space early only until a quarter of the disks is free. The rest may wait its 30 minutes.
-        wait_for(lambda: free(m) > 0.2 * promised, 150, "the space of the removed files")
-        write(f"{m}/again", int(0.8 * free(m)))
+        wait_for(lambda: free(m) > 0.95 * promised, 150, "the space of the removed files")
+        write(f"{m}/again", int(0.9 * promised))
 
 
 @promise

@@ -269,11 +269,18 @@ protected:
     // Disks of 1,000 MiB.
     void wait(u64 ns, u64 free_mib, bool all_up = true) {
         auto hints = w.transport.map.disks;
-        for (registry::DiskHint& hint : hints) hint.free = free_mib * kMiB, hint.used = (1000 - free_mib) * kMiB;
+        for (registry::DiskHint& hint : hints) hint.free = free_mib * kMiB + 1, hint.used = (1000 - free_mib) * kMiB;
         hints[0].up = all_up;
+        for (std::size_t i = working; i < hints.size(); i++) hints[i].free = 0;
         w.shardDisks->hear(hints);
         w.cluster.advance(ns);
         w.cluster.settle();
+    }
+    std::size_t working = ~0ull; // the other disks refuse blocks
+    void markDead(std::size_t disks) {
+        auto map = w.client.cluster.map();
+        for (std::size_t i = 0; i < disks; i++) map.disks[i].state = registry::DiskState::kDead;
+        w.shardDisks->install(map);
     }
     void removeAFile(bool open = false) {
         ASSERT_TRUE(w.put("/gone", World::bytes(kMiB)));
@@ -284,10 +291,22 @@ protected:
 TEST_F(Reclaiming, ReplacedBlocksWaitOneMinuteIfSpaceIsShort) {
     begin(kMiB);
     write(0, kMiB);
-    wait(30 * kSecond, 200);
     wait(5 * kMinute, 500);
     EXPECT_EQ(count<shard::Garbage>(), 0u);
     wait(kSecond, 200);
+    EXPECT_EQ(count<shard::Garbage>(), 6u);
+}
+
+TEST_F(Reclaiming, FreeingGoesOnForFiveMinutesAfterSpaceWasShort) {
+    begin(kMiB);
+    write(0, kMiB);
+    wait(30 * kSecond, 200);
+    EXPECT_EQ(count<shard::Garbage>(), 0u);
+    wait(kMinute, 500);
+    EXPECT_EQ(count<shard::Garbage>(), 6u);
+    wait(5 * kMinute, 500);
+    write(0, kMiB);
+    wait(2 * kMinute, 500);
     EXPECT_EQ(count<shard::Garbage>(), 6u);
 }
 
@@ -301,13 +320,26 @@ TEST_F(Reclaiming, RetentionEndsOnlyWhenAllDisksSayThatTheyAreNearlyFull) {
     EXPECT_EQ(count<shard::Garbage>(), 6u);
 }
 
+TEST_F(Reclaiming, DisksThatRefuseBlocksAfterErrorsEndNoRetention) {
+    removeAFile();
+    working = 4;
+    wait(40 * kMinute, 900);
+    EXPECT_EQ(count<shard::PastEntries>(), 1u);
+}
+
 TEST_F(Reclaiming, ADeadDiskEndsNoRetention) {
     removeAFile();
-    auto map = w.client.cluster.map();
-    map.disks[0].state = registry::DiskState::kDead;
-    w.shardDisks->install(map);
+    markDead(3); // of eight, so the file has a block on one of them
     wait(kHour, 0, false);
     EXPECT_EQ(count<shard::PastEntries>(), 1u);
+}
+
+TEST_F(Reclaiming, ADeadDiskThatNoFileNeedsDoesNotKeepTheOthersFull) {
+    w.client.services.refused(w.client.cluster.map().disks[0].id, 0);
+    removeAFile();
+    markDead(1);
+    wait(kHour, 0, false);
+    EXPECT_EQ(count<shard::PastEntries>(), 0u);
 }
 
 TEST_F(Reclaiming, FullDisksFreeRemovedFilesAfterAMinuteButNotOpenOrSmallOnes) {

@@ -401,9 +401,7 @@ TEST(Rebalancing, RepairComesFirst) {
     w.set(3, kDead);
     w.lead();
     EXPECT_TRUE(w.move(5, {1}).empty());
-    EXPECT_EQ(w.take(5).size(), 1) << "the other span is being moved";
-    auto mover = w.reserve(0, true);
-    EXPECT_TRUE(w.finish(mover, given[0]));
+    EXPECT_EQ(w.take(5).size(), 2) << "also the span that is being moved";
 }
 
 TEST(Rebalancing, AMoveThatNobodyAskedForIsRefused) {
@@ -417,6 +415,22 @@ TEST(Rebalancing, AMoveThatNobodyAskedForIsRefused) {
     EXPECT_TRUE(w.take(6).empty()); // it is late: another disk may have the span
     auto mover = w.reserve(0, true);
     EXPECT_EQ(w.finish(mover, given[0]).code(), Code::Conflict);
+}
+
+TEST(Rebalancing, RepairDoesNotWaitForAMoveOfTheSameSpan) {
+    World w;
+    auto ids = w.reserve();
+    w.file(ids, "a", {4'096});
+    w.lead();
+    const auto move = w.move(4, {1});
+    w.set(2, kDead);
+    w.lead();
+    const auto repair = w.take(5);
+    ASSERT_EQ(repair.size(), 1);
+    auto server = w.reserve(0, true);
+    EXPECT_EQ(w.finish(server, move.at(0)).code(), Code::Conflict);
+    EXPECT_TRUE(w.finish(server, repair[0]));
+    EXPECT_EQ(w.problems(), "");
 }
 
 TEST(Rebalancing, ANewLeaderWaitsUntilEarlierMovesAreOver) {
