@@ -142,6 +142,7 @@ Task<> Service::serve(R request, net::Peer peer, Buffer payload, net::Reply repl
     Call call;
     call.peer = std::move(peer);
     call.in = std::move(payload);
+    call.reply = &reply;
     auto answer = co_await handle(std::move(request), call);
     if (disk) disk->held_bytes -= bytes;
     held_--;

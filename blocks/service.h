@@ -69,6 +69,7 @@ public:
     struct Call {
         net::Peer peer;
         Buffer in, out; // payloads
+        const net::Reply* reply = nullptr;
     };
     template <class R>
     Task<Result<typename R::Reply>> handle(R request, Call& call);

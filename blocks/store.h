@@ -80,7 +80,9 @@ public:
     void drop(BlockId id);
 
     // --- reading ------------------------------------------------------------------------------------
-    Task<Result<Read>> read(BlockId id, u32 offset, u32 length);
+    Task<Result<Read>> read(BlockId id, u32 offset, u32 length) { return read(id, offset, length, Buffer()); }
+    // May use `into` for the data, if that has `length` bytes.
+    Task<Result<Read>> read(BlockId id, u32 offset, u32 length, Buffer into);
     const Entry* find(const BlockId& id) const;
     Task<Result<std::vector<BlockInfo>>> list(BlockId after, u32 limit);
     // Reads all of it and compares: false, and marked bad, if a page is not what was written. A mark of before is cleared if
@@ -214,7 +216,7 @@ private:
     void pin(Place place);
     void unpin(Place place);
     void releaseWhenUnread(Place place);
-    Task<Result<Read>> readSlot(BlockId id, Entry entry, u32 offset, u32 length);
+    Task<Result<Read>> readSlot(BlockId id, Entry entry, u32 offset, u32 length, Buffer into);
     Task<Result<Read>> readSmall(BlockId id, Entry entry, u32 offset, u32 length);
     Task<> loadSums(BlockId id, std::shared_ptr<Sums> sums, Entry entry);
     Task<Result<>> readAll(int fd, u8* into, u32 size, u64 at);

@@ -39,7 +39,7 @@ void Store::releaseWhenUnread(Place place) {
 
 // --- reading -----------------------------------------------------------------------------------------------
 
-Task<Result<Store::Read>> Store::read(BlockId id, u32 offset, u32 length) {
+Task<Result<Store::Read>> Store::read(BlockId id, u32 offset, u32 length, Buffer into) {
     const auto it = blocks_.find(id);
     if (it == blocks_.end()) co_return Error(Code::NotFound, nameOf(id) + " is not here");
     const Entry entry = it->second;
@@ -54,7 +54,7 @@ Task<Result<Store::Read>> Store::read(BlockId id, u32 offset, u32 length) {
     waiting_--;
     Result<Read> out = Error(Code::Io);
     if (entry.place.segment == 0) out = co_await readSmall(id, entry, offset, length);
-    else out = co_await readSlot(id, entry, offset, length);
+    else out = co_await readSlot(id, entry, offset, length, into);
     reads_.release();
     readsNow_--;
     lastUse_ = ring_.now();
@@ -86,7 +86,7 @@ bool Store::failsForLong(const BlockId& id, const Error& error) {
     return now.value >= it->second.first.value + kSureNs;
 }
 
-Task<Result<Store::Read>> Store::readSlot(BlockId id, Entry entry, u32 offset, u32 length) {
+Task<Result<Store::Read>> Store::readSlot(BlockId id, Entry entry, u32 offset, u32 length, Buffer into) {
     const int fd = files_.at(entry.place.segment)->fd;
     const u64 begin = slots_.offsetOf(entry.place);
     Read out;
@@ -110,7 +110,8 @@ Task<Result<Store::Read>> Store::readSlot(BlockId id, Entry entry, u32 offset, u
         pin(entry.place);
         tasks_.spawn(loadSums(id, sums, entry));
     }
-    out.data = length <= pieces_.bufferSize() / 2 ? Buffer::allocate(length) : pieces_.take();
+    if (into.size() == length) out.data = std::move(into);
+    else out.data = length <= pieces_.bufferSize() / 2 ? Buffer::allocate(length) : pieces_.take();
     out.data.shrink(length);
     CO_TRY_OK(co_await readAll(fd, out.data.data(), length, begin + offset));
     auto there = sums->there.wait();

@@ -14,6 +14,7 @@ import copy, json, os, shutil, signal, subprocess, sys, tempfile, time, tracebac
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ.get("SKUA_BUILD") or os.path.join(ROOT, "build/release")
+OWN_PROC = ("unshare", "--pid", "--fork", "--mount-proc")     # a client that runs under this shares no memory with block servers
 LONG = bool(os.environ.get("SKUA_LONG"))
 _promises = []
 if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:  # as in `make test &` of a script: what we start would never hear it

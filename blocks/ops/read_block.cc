@@ -11,7 +11,8 @@ Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call) {
         co_return Error(Code::Denied, "the read key is not of this content");
     const bool for_server = call.peer.role == net::Role::kServer; // repair
     if (for_server) co_await disk->background.turn();
-    auto pages = co_await disk->store->read(request.id, request.offset, request.length);
+    const Buffer into = call.reply->buffer(request.length);
+    auto pages = co_await disk->store->read(request.id, request.offset, request.length, into);
     if (for_server) disk->background.done();
     CO_TRY(Store::Read read, std::move(pages));
     call.out = std::move(read.data);

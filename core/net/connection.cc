@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include "core/net/lend.h"
+#include "core/net/shared_payloads.h"
 
 namespace skua::net {
 
@@ -73,6 +74,7 @@ Task<Error> Connection::run() {
         (void)co_await sent;
     }
     filling_.clear();
+    shared_.reset();
     setQueued(0);
     if (soon_) ring_.removeGuest(*this);
     soon_ = false;
@@ -84,6 +86,12 @@ Task<Error> Connection::run() {
 
 Result<> Connection::received(const FrameHeader& header, Message&& message) {
     if (!open_) return Ok{}; // closed by what came before it in the same bytes
+    if (!all_ && header.offer.token != 0 && !std::exchange(triedSharing_, true) && isLoopback(fd_))
+        shared_ = SharedPayloads::attach(header.offer);
+    if (header.shared.length != 0) {
+        if (all_ || !shared_) return Error(Code::Corrupt, "a frame refers to shared memory that was not agreed on");
+        TRY(message.payload, shared_->receive(header.shared));
+    }
     return listener_.received(*this, header, std::move(message));
 }
 
@@ -129,11 +137,24 @@ void Connection::Batch::clear() {
     staged.clear();
 }
 
+Buffer Connection::replyBuffer(std::size_t size) {
+    if (!open_ || size <= kCopiedPayload) return {};
+    if (!std::exchange(triedSharing_, true) && isLoopback(fd_)) {
+        shared_ = SharedPayloads::make();
+        if (shared_) offer_ = shared_->offer();
+    }
+    return shared_ ? shared_->take(size) : Buffer();
+}
+
 u64 Connection::send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer payload) {
     if (!open_) return 0;
     CHECK(body.size() <= kMaxBody && payload.size() <= kMaxPayload);
+    const SharedPayload shared = shared_ ? shared_->handOver(payload) : SharedPayload{};
+    if (shared.length != 0) payload = Buffer();
     u8 header[kFrameHeader];
-    writeHeader({kind, flags, call, static_cast<u32>(body.size()), static_cast<u32>(payload.size()), bodySum(body)}, header);
+    writeHeader({kind, flags, call, static_cast<u32>(body.size()), static_cast<u32>(payload.size()), bodySum(body),
+                 std::exchange(offer_, {}), shared},
+                header);
     const std::size_t before = filling_.bytes, body_size = body.size();
     filling_.stage(header, sizeof header);
     if (body_size <= kStagedBody) filling_.stage(body.data(), body_size);
@@ -172,8 +193,8 @@ void Connection::prepare() {
     sendRest();
 }
 
-// A caller lends large payloads to a local server, and Pool::call() keeps them until the answer. A server (it has all_) copies
-// its payloads, because it does not learn when a reply has been read.
+// A caller lends large payloads to a local server, and Pool::call() keeps them until the answer. A server (it has all_) lends
+// nothing, because it does not learn when a reply has been read.
 void Connection::sendRest() {
     const bool lending = !all_ && !leaving_.payloads.empty() && leaving_.bytes > kCopiedPayload && isLoopback(fd_);
     const auto toLend = [&](std::size_t i) {

@@ -22,6 +22,8 @@ inline constexpr std::size_t kMaxQueuedBytes = 64u << 20; // not yet given to th
 inline constexpr std::size_t kMostUnsentBytes = 4 * kMaxQueuedBytes;
 inline constexpr std::size_t kMaxHeldBytes = 64u << 20; // of requests not yet answered
 
+class SharedPayloads;
+
 class Connection final : public std::enable_shared_from_this<Connection>, FrameSink, Completion, Guest {
 public:
     class Listener {
@@ -47,6 +49,8 @@ public:
     // Queues one frame. The ticket tells afterwards whether the kernel may have seen it: started().
     // A closed connection takes and drops it (ticket 0).
     u64 send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer payload);
+    // A buffer for the payload of a reply, which send() need not copy (shared_payloads.h). If it is empty, use any other.
+    Buffer replyBuffer(std::size_t size);
     bool started(u64 ticket) const { return ticket != 0 && ticket <= startedBatch_; }
     std::size_t queuedBytes() const { return queued_; }
     bool full() const { return queued_ > kMaxQueuedBytes; }
@@ -102,6 +106,10 @@ private:
     std::size_t outstanding_ = 0, held_ = 0;
     FrameParser parser_;
     Event progress_; // sent, answered or closed: look again
+
+    std::shared_ptr<SharedPayloads> shared_;
+    bool triedSharing_ = false;
+    MemoryOffer offer_; // for the next reply
 
     Batch filling_, leaving_;
     u64 fillingBatch_ = 1, startedBatch_ = 0;

@@ -15,7 +15,8 @@ struct Wire {
     u64 call;
     u32 body, payload;
     u64 body_sum;
-    u64 zeros[3];
+    MemoryOffer offer;
+    SharedPayload shared;
     u64 header_sum;
 };
 static_assert(sizeof(Wire) == kFrameHeader);
@@ -27,7 +28,16 @@ constexpr u32 kMagic = 0x31464B53;              // "SKF1"
 u64 bodySum(std::string_view body) { return XXH3_64bits(body.data(), body.size()); }
 
 void writeHeader(const FrameHeader& header, u8* to) {
-    Wire w{kMagic, static_cast<u8>(header.kind), header.flags, 0, header.call, header.body, header.payload, header.body_sum, {},
+    Wire w{kMagic,
+           static_cast<u8>(header.kind),
+           header.flags,
+           0,
+           header.call,
+           header.body,
+           header.payload,
+           header.body_sum,
+           header.offer,
+           header.shared,
            0};
     w.header_sum = XXH3_64bits(&w, offsetof(Wire, header_sum));
     std::memcpy(to, &w, sizeof w);
@@ -42,7 +52,7 @@ Result<FrameHeader> readHeader(const u8* from) {
     if ((w.flags & ~kFlagReply) != 0 || w.zero != 0) return Error(Code::Corrupt, "a frame with flags that mean nothing");
     if (w.body > kMaxBody) return Error(Code::Corrupt, "a frame with a body of " + std::to_string(w.body) + " bytes");
     if (w.payload > kMaxPayload) return Error(Code::Corrupt, "a frame with a payload of " + std::to_string(w.payload) + " bytes");
-    return FrameHeader{static_cast<Kind>(w.kind), w.flags, w.call, w.body, w.payload, w.body_sum};
+    return FrameHeader{static_cast<Kind>(w.kind), w.flags, w.call, w.body, w.payload, w.body_sum, w.offer, w.shared};
 }
 
 Buffer takePayload(std::size_t size) {

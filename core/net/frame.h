@@ -9,7 +9,8 @@
 //   16       4     length of the body, at most kMaxBody
 //   20       4     length of the payload, at most kMaxPayload
 //   24       8     XXH3-64 of the body
-//   32      24     zero
+//   32      16     a reply may offer shared memory (shared_payloads.h): token, process, file descriptor; otherwise zero
+//   48       8     a reply's payload may be in that memory instead of in the frame: slot, length; otherwise zero
 //   56       8     XXH3-64 of bytes 0..55
 //   64             body, padded with zeros to a multiple of 64; then payload, padded likewise
 //
@@ -32,12 +33,23 @@ inline constexpr u8 kFlagReply = 1;
 inline constexpr u64 kNoCall = 0;
 constexpr std::size_t padded(std::size_t n) { return (n + kFrameAlign - 1) & ~(kFrameAlign - 1); }
 
+// Releases before protocol 5 ignore an offer, so they never get a shared payload.
+struct MemoryOffer {
+    u64 token = 0;
+    u32 process = 0, fd = 0;
+};
+struct SharedPayload {
+    u32 slot = 0, length = 0;
+};
+
 struct FrameHeader {
     Kind kind = Kind::kError;
     u8 flags = 0;
     u64 call = 0;
     u32 body = 0, payload = 0;
     u64 body_sum = 0;
+    MemoryOffer offer{};
+    SharedPayload shared{};
     bool reply() const { return flags & kFlagReply; }
 };
 

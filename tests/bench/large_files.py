@@ -1,7 +1,7 @@
 """Large files and space, for bench.py: the parts `large`, `random` and `space`."""
 import contextlib, glob, json, math, os, random, resource, shutil, statistics, tempfile, time
 
-from harness import Cluster, can_mount, driver, run, wait_for
+from harness import OWN_PROC, Cluster, can_mount, driver, run, wait_for
 from small_files import passed_through, seconds
 
 median = statistics.median
@@ -52,30 +52,38 @@ def record_transfer(record, title, rounds, raw):
 
 
 def bench_large(record, raw_disk, quick):
-    mib, raw, found, local = 128 if quick else 1024, [], {}, []
+    mib, raw, found, local, holes = 128 if quick else 1024, [], {}, [], []
     with Cluster(disks=8, shards=8) as c:
         source, mount = f"{c.scratch}/source", c.mount() if can_mount() else None
         write_file(source, mib)
 
         def measure(title, *command):
             found.setdefault(title, []).append(transfer(c, mib, *command))
-        for i in range(1 if quick else 3):
+        for i in range(1 if quick else 5):
             raw.append(raw_disk(c.scratch))
             uncache(source)
             local.append(transfer(c, mib, "dd", f"if={source}", "of=/dev/null", "bs=1M")[0])  # it is cached now; block servers never use that cache
             measure("skua cp into SkuaFS", c.binary(), "cp", source, f"skua:/copied-{i}")
             measure("skua cp out of SkuaFS, cold", c.binary(), "cp", f"skua:/copied-{i}", "/dev/null")
+            if run(*OWN_PROC, "true", check=False).returncode == 0:
+                measure("skua cp out of SkuaFS through sockets, cold", *OWN_PROC, c.binary(), "cp", f"skua:/copied-{i}", "/dev/null")
             if mount:
                 measure("writing on the mount with fsync", "dd", f"if={source}", f"of={mount}/{i}", "bs=1M", "conv=fsync")
                 uncache(f"{mount}/{i}")
                 measure("reading on the mount, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M")
+                run("truncate", f"--size={mib}M", f"{mount}/hole")
+                uncache(f"{mount}/{i}")
+                holes.append(transfer(c, mib, "dd", f"if={mount}/hole", "of=/dev/null", "bs=1M")[0])
+                uncache(f"{mount}/hole")
+                measure("reading on the mount with O_DIRECT, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M", "iflag=direct")
     for title, rounds in found.items():
         record_transfer(record, title, rounds, raw)
     if mount:
-        copy_in, copy_out, write, read = (median(rate for rate, _ in rounds) for rounds in found.values())
+        titles = ("skua cp into SkuaFS", "skua cp out of SkuaFS, cold", "writing on the mount with fsync", "reading on the mount, cold")
+        copy_in, copy_out, write, read = (median(rate for rate, _ in found[title]) for title in titles)
         record("writing on the mount / skua cp into SkuaFS", write / copy_in, "x", ">= 0.7", write >= 0.7 * copy_in)
         record("reading on the mount, cold / skua cp out of SkuaFS", read / copy_out, "x", ">= 0.7", read >= 0.7 * copy_out,
-               f"the same dd reads a local file at {median(local):.0f} MB/s")
+               f"the same dd reads a local file at {median(local):.0f} MB/s, and a hole on the mount at {median(holes):.0f}")
 
 
 def random_reads(path, mib, threads):

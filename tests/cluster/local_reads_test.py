@@ -1,0 +1,38 @@
+#!/usr/bin/env python3
+"""Large reads from block servers on the same machine, through shared memory and through sockets."""
+import os, random, sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+from harness import OWN_PROC, Cluster, Skip, driver, main, promise, run
+
+DATA = random.Random(1).randbytes(100 << 20)
+
+
+def shared_kib(pid):
+    """How much memory of block servers the process has touched."""
+    with open(f"/proc/{pid}/smaps", encoding="utf-8") as f:
+        return sum(int(mapping.split("Rss:")[1].split()[0]) for mapping in f.read().split("skua-payloads-")[1:])
+
+
+@promise
+def a_mount_reads_from_shared_memory_and_goes_on_when_its_servers_die():
+    with Cluster(disks=6, shards=1) as c:
+        c.skua("put", "/file", input=DATA)
+        with open(f"{c.mount()}/file", "rb") as f:
+            first = f.read(60 << 20)
+            assert shared_kib(driver(c.mounted)) >= 4096
+            c.kill("blocks-0")
+            c.kill("blocks-1")
+            assert first + f.read() == DATA
+
+
+@promise
+def a_client_that_cannot_see_the_servers_processes_reads_through_sockets():
+    if run(*OWN_PROC, "true", check=False).returncode != 0:
+        raise Skip("a namespace for processes needs root")
+    with Cluster(disks=6, shards=1) as c:
+        c.skua("put", "/file", input=DATA)
+        assert run(*OWN_PROC, c.binary(), "cat", "/file", env=c.env).stdout == DATA
+
+
+main()
