@@ -170,7 +170,14 @@ void Group::trim() {
     const Index limit = log_.bytes() <= 8 * options_.keep_bytes ? streamed(applied_) : applied_;
     Index to = log_.base().index;
     while (to < limit && log_.bytesAfter(to) > options_.keep_bytes) to.value++;
-    log_.dropUpTo(to);
+    dropUpTo(to);
+}
+
+void Group::dropUpTo(Index i) {
+    if (i <= log_.base().index) return;
+    if (leads() && followerNeeds(i)) backlog_.add(log_, i, options_.append_bytes, options_.backlog_file);
+    else backlog_.clear();
+    log_.dropUpTo(i);
 }
 
 // Up to where snapshots that are under way have all.
@@ -185,7 +192,7 @@ void Group::on(Keep&& k) {
     const std::size_t kept = this->kept();
     Index to = log_.base().index;
     while (to < limit && kept - log_.memoryUpTo(to) > k.bytes) to.value++;
-    log_.dropUpTo(to);
+    dropUpTo(to);
 }
 
 void Group::send(Member to, decltype(GroupMessage::body) body, u64 after, std::optional<Term> term) {
@@ -235,6 +242,9 @@ void Group::on(const GroupMessage& m, Append& a) {
     }
     if (role_ != Role::kFollower || leader_ != m.from) follow(term_, m.from);
     heardLeader();
+    // Entries stay in memory until they are applied, and a backlog arrives faster than that. The leader will send these again.
+    const std::size_t to_apply = behind() ? log_.bytesAfter(handedOut_) - log_.bytesAfter(std::min(commit_, durable_)) : 0;
+    if (!entries.empty() && to_apply > 4 * options_.window_bytes) return;
     Appended answer;
     answer.agrees = true;
     answer.needs_rows = needsRows_;
@@ -316,6 +326,7 @@ void Group::on(SnapshotInstalled&& s) {
         if (base.index <= commit_ || leads()) return;
         commit_ = base.index;
         log_.reset(base);
+        backlog_.clear();
         durable_ = base.index; // the rows are, and they say it
         for (auto& [_, index] : writes_) index = base.index;
         persist(GroupRecordKind::kBase, std::make_shared<const std::string>(wire::encode(base)));

@@ -27,6 +27,7 @@
 #include <set>
 #include <vector>
 #include "core/base/random.h"
+#include "raft/backlog.h"
 #include "raft/group_io.h"
 #include "raft/group_log.h"
 #include "raft/moment.h"
@@ -46,6 +47,7 @@ struct GroupOptions {
     std::size_t window_bytes = 4u << 20;   // sent to a follower and not yet acknowledged
     std::size_t keep_bytes = 16u << 20;    // of applied entries, for followers that are a little behind
     std::size_t pending_bytes = 64u << 20; // proposed and not yet committed: more is refused
+    MakeBacklogFile backlog_file = {};     // without it, a follower that is further behind than keep_bytes gets a snapshot
 };
 inline constexpr u64 kRecoverTerms = 1u << 20; // a recovery goes on so many terms later
 // The lease is this part of the least election timeout: 0.8 / 0.9 < 1 / 1.1.
@@ -127,7 +129,8 @@ private:
         bool needsRows = false; // it said so
         bool streaming = false; // a snapshot is on its way, of at least entry `snapshot`
         Index snapshot;
-        bool speak = false; // send it something at the end of the turn
+        bool leftBehind = false; // entries that it needs are gone, and it has not answered since
+        bool speak = false;      // send it something at the end of the turn
     };
     struct PendingRead {
         u64 token = 0;
@@ -195,6 +198,10 @@ private:
     void syncPeers();
     void sendDue(const Member& id, Peer& p);
     void sendAppend(const Member& id, Peer& p, bool entries);
+    std::vector<Bytes> entriesAfter(Index previous);
+    Index oldest() const { return backlog_.empty() ? log_.base().index : backlog_.start(); } // entries after it can be sent
+    Term termAt(Index i) const { return i < log_.base().index ? backlog_.termAt(i) : log_.termAt(i); } // from oldest() on
+    bool followerNeeds(Index last) const;
     void beat();
     bool quiet(const Peer& p) const { // nothing to tell it, nothing to hear from it
         return p.flow == Flow::kReplicate && p.match == log_.last() && p.committed == commit_ && !p.needsRows;
@@ -217,6 +224,7 @@ private:
     void append(LoggedEntry entry);
     void truncateAfter(Index i);
     void trim();
+    void dropUpTo(Index i);
     Index streamed(Index limit) const;
     void refuseAppend(const GroupMessage& m, const Append& a);
     u64 writeOf(Index i) const; // the write that carries entry i; 0: durable
@@ -245,6 +253,7 @@ private:
     std::set<Member, MemberLess> votes_;
     // while it leads
     std::map<Member, Peer, MemberLess> peers_;
+    Backlog backlog_;
     Index firstOfTerm_;
     Monotonic beatAt_, ledSince_, lastAt_; // lastAt_: when the last entry was made, or the lead began
     bool leaseGone_ = false;

@@ -9,6 +9,7 @@ namespace skua::raft {
 namespace {
 constexpr u64 kPromoteLag = 1000;         // entries that a learner may be behind when it becomes a voter
 constexpr std::size_t kMaxReads = 65'536; // waiting for a majority to confirm the leader
+constexpr u64 kBacklogFor = 30 * kMinute; // a follower that is silent for longer gets a snapshot
 } // namespace
 
 // `begins_term`: with an empty entry, by which earlier ones can commit. (A new group begins with its Format.)
@@ -107,26 +108,49 @@ void Group::sendDue(const Member& id, Peer& p) {
     }
 }
 
+// Whether a follower lacks entries up to `last`, and can continue with those that the leader still has.
+bool Group::followerNeeds(Index last) const {
+    return std::ranges::any_of(peers_, [&](const auto& peer) {
+        const Peer& p = peer.second;
+        const Index reached = p.flow == Flow::kSnapshot ? p.snapshot : Index{p.next.value - 1};
+        return !p.leftBehind && p.match < last && reached >= oldest() &&
+               now_.value < std::max(p.heard, ledSince_).value + kBacklogFor;
+    });
+}
+
+// For one Append.
+std::vector<Bytes> Group::entriesAfter(Index previous) {
+    if (previous < log_.base().index) {
+        PROBE("a follower catches up from the backlog");
+        return backlog_.read(Index{previous.value + 1});
+    }
+    std::vector<Bytes> entries;
+    std::size_t bytes = 0;
+    for (Index i{previous.value + 1}; i <= log_.last(); i.value++) {
+        bytes += log_.at(i).bytes->size();
+        if (bytes > options_.append_bytes && !entries.empty()) break;
+        entries.push_back(Bytes{*log_.at(i).bytes});
+    }
+    return entries;
+}
+
 void Group::sendAppend(const Member& id, Peer& p, bool entries) {
     Index previous{p.next.value - 1};
-    if (previous < log_.base().index) {
+    Append a;
+    if (entries && previous >= oldest()) a.entries = entriesAfter(previous); // if this fails, oldest() moves
+    if (previous < oldest()) {
+        if (p.flow != Flow::kSnapshot) p.leftBehind = true;
         probe(p, p.next);
         p.flow = Flow::kSnapshot;
         stream(id, p);
     }
-    Append a;
     a.committed = commit_;
     a.sent = now_;
     if (p.flow == Flow::kSnapshot) previous = Index{}; // only to be heard
     else {
-        a.previous_term = log_.termAt(previous);
+        a.previous_term = termAt(previous);
         std::size_t bytes = 0;
-        for (Index i{previous.value + 1}; entries && i <= log_.last() && bytes < options_.append_bytes; i.value++) {
-            const auto& e = log_.at(i);
-            if (bytes != 0 && bytes + e.bytes->size() > options_.append_bytes) break;
-            bytes += e.bytes->size();
-            a.entries.push_back(Bytes{*e.bytes});
-        }
+        for (const Bytes& entry : a.entries) bytes += entry.value.size();
         if (p.flight.empty() && !p.probing) p.retryAt = Monotonic{now_.value + 2 * options_.heartbeat_ns};
         if (p.flow == Flow::kProbe) p.probing = true;
         else if (!a.entries.empty()) {
@@ -151,6 +175,7 @@ void Group::beat() {
         PROBE("a leader that hears no majority steps down");
         return follow(term_, {});
     }
+    if (!backlog_.empty() && (!followerNeeds(log_.base().index) || backlog_.mustGo())) backlog_.clear();
     if (transfer_.store != 0 && now_ >= transferUntil_) {
         // It did not stand. If it was told to, it still may, at any time: there is no lease in this term any more.
         declined_ = std::exchange(transfer_, {});
@@ -184,6 +209,7 @@ void Group::on(const GroupMessage& m, Appended& a) {
     p.acked = std::max(p.acked, a.sent);
     p.heard = now_;
     p.committed = std::min(std::max(p.committed, a.committed), commit_);
+    p.leftBehind = false;
     p.needsRows = a.needs_rows;
     if (a.needs_rows) stream(m.from, p);
     if (a.agrees) {
@@ -195,7 +221,7 @@ void Group::on(const GroupMessage& m, Appended& a) {
         for (; done < p.flight.size() && p.flight[done].first <= p.match; done++) p.flightBytes -= p.flight[done].second;
         p.flight.erase(p.flight.begin(), p.flight.begin() + static_cast<std::ptrdiff_t>(done));
         const Index reached = std::max(a.up_to, p.match);
-        if (p.flow == Flow::kProbe || (p.flow == Flow::kSnapshot && reached >= log_.base().index)) {
+        if (p.flow == Flow::kProbe || (p.flow == Flow::kSnapshot && reached >= oldest())) {
             p.flow = Flow::kReplicate;
             p.probing = false;
             p.next = Index{reached.value + 1};
@@ -207,7 +233,7 @@ void Group::on(const GroupMessage& m, Appended& a) {
     } else if (p.flow != Flow::kSnapshot && a.up_to > p.match &&
                (p.flow == Flow::kReplicate || a.up_to.value == p.next.value - 1)) {
         Index next = std::min(Index{a.up_to.value - 1}, std::min(a.hint, log_.last()));
-        while (next > log_.base().index && next > p.match && log_.termAt(next) > a.hint_term) next.value--;
+        while (next > oldest() && next > p.match && termAt(next) > a.hint_term) next.value--;
         probe(p, Index{next.value + 1});
     }
     if (leads()) confirmReads();
@@ -360,7 +386,7 @@ bool Group::canLead(const Member& m) const {
     if (m == options_.self) return !needsRows_;
     const auto at = peers_.find(m);
     return at != peers_.end() && !at->second.needsRows && at->second.flow != Flow::kSnapshot &&
-           at->second.heard.value + 2 * options_.election_ns >= now_.value;
+           at->second.next > log_.base().index && at->second.heard.value + 2 * options_.election_ns >= now_.value;
 }
 
 void Group::on(ChangeMembers&& c) {

@@ -99,6 +99,7 @@ void Group::follow(Term term, Member leader) {
     failReads();
     if (leads()) {
         peers_.clear();
+        backlog_.clear();
         transfer_ = {};
         drawTimeout();
     }

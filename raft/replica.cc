@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include "core/base/log.h"
 #include "core/base/probe.h"
 #include "raft/leader_effects.h"
 
@@ -122,6 +123,7 @@ void Replica::open(Moment now, const Member& self, GroupLog log, const LogBase& 
     o.heartbeat_ns = shared_.options.heartbeat_ns;
     o.election_ns = shared_.options.election_ns;
     o.keep_bytes = shared_.options.keep_bytes;
+    o.backlog_file = shared_.options.backlog_file;
     o.own_heartbeats = false;
     clock_.begin(now, log.lastWall());
     group_ = std::make_unique<Group>(o, past_.vote(), std::move(log), rows, needs_rows, now);
@@ -569,6 +571,7 @@ void Replica::offered(Moment now, const SnapshotMessage& m, const OfferRows& off
         case RowsReceiver::Written::kNoRoom: return;
         case RowsReceiver::Written::kRefused: return rowsRefused(out);
     }
+    log::info("copies all rows from the leader group={} applied={}", numberOf(id_), rows_.applied().index.value);
     unapplied_.clear(); // the snapshot has it
     lostAt_ = {};
 }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 #include "core/base/random.h"
+#include "raft/backlog.h"
 #include "raft/beats.h"
 #include "raft/frames.h"
 #include "raft/log_load.h"
@@ -27,6 +28,7 @@ struct ServerOptions {
     std::string name = {}; // told with HostStatus
     u64 heartbeat_ns = 100 * kMillisecond, election_ns = 500 * kMillisecond;
     std::size_t keep_bytes = 16u << 20; // GroupOptions
+    MakeBacklogFile backlog_file = {};  // GroupOptions
     std::size_t keep_total_bytes = kKeepTotalBytes;
     std::size_t part_bytes = kPartBytes; // of a snapshot
     AdmissionLimits admission = {};

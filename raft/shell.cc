@@ -18,6 +18,7 @@
 #include "core/data/summed_file.h"
 #include "core/net/address.h"
 #include "core/net/advertise.h"
+#include "raft/backlog_files.h"
 #include "raft/cluster_level.h"
 #include "raft/log_cut.h"
 #include "raft/log_rest.h"
@@ -99,6 +100,7 @@ public:
         own.store = dir_.logId();
         own.process = randomFromKernel();
         own.name = options_.name;
+        own.backlog_file = backlogFilesIn(dir_.path(), kBacklogBytes, [this] { return room_.tight(); });
         own.clock = [this] { return ring_.now(); };
         server_ = std::make_unique<Server>(
             *rows_,

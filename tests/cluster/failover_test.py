@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Metadata groups of three: a server dies or hangs, and nothing stops for long. members_test.py has what takes longer."""
-import json, os, re, signal, statistics, sys, time
+import json, os, re, shutil, signal, statistics, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from groups import HOSTS, healthy, leader, settled
-from harness import LONG, Cluster, main, promise, wait_for
+from harness import LONG, Cluster, Skip, main, promise, wait_for
 
 ROUNDS = 50 if LONG else 6
 
@@ -33,6 +33,34 @@ def a_leader_is_killed_and_writes_go_on_within_seconds():
         names = {e["name"] for e in json.loads(c.skua("ls", "--json", "/").stdout)}
         assert len(names) == ROUNDS, names
         assert b"no problems" in c.skua("admin", "fsck").stdout
+
+
+@promise
+def a_follower_that_missed_many_small_files_gets_only_those():
+    with Cluster(disks=6, shards=1, replicas=3) as c:
+        if shutil.disk_usage(c.scratch).free < 6 << 30:
+            raise Skip("a leader keeps no backlog on a disk with so little space")
+        c.wait_for_level()
+        os.mkdir(f"{c.scratch}/files")
+        for n in range(700):    # twice what the leader keeps in memory
+            with open(f"{c.scratch}/files/{n}", "wb") as f:
+                f.write(os.urandom(60_000))
+        settled(c)
+        first = leader(c, "shard")
+        away, third = (f"shard-{n}" for n in range(3) if f"shard-{n}" != first)
+        elections = lambda: sum(c.log(name).count("leads group=0") for name in (first, third))
+        before = elections()
+        c.kill(away)
+        c.skua("cp", "-r", f"{c.scratch}/files", "skua:/files")
+        c.start(away)
+        settled(c)
+        if elections() > before:
+            raise Skip("the leader has changed, and a new one does not have the backlog")
+        c.kill(third)
+        c.skua("touch", "/needs-the-follower")
+        assert "copies all rows" not in c.log(away)
+        c.skua("admin", "replace-server", third)    # an empty server does need all rows
+        wait_for(lambda: "copies all rows" in c.log(third), 60, "a snapshot")
 
 
 @promise

@@ -5,6 +5,7 @@
 #include "raft/replica_rows.h"
 #include "registry/state.h"
 #include "shard/state.h"
+#include "tests/common/backlog_in_memory.h"
 #include "tests/sim/cluster.h"
 
 namespace skua::sim {
@@ -69,6 +70,7 @@ std::unique_ptr<raft::Server> Host::makeServer() {
     options.process = world_.random.next();
     options.keep_bytes = cluster.keep_bytes;
     options.keep_total_bytes = cluster.keep_total_bytes;
+    if (options.seed % 3 == 0) options.backlog_file = raft::BacklogInMemory::maker(options.seed % 200'000, options.seed % 61);
     options.part_bytes = cluster.part_bytes;
     // Little is asked at once here: in some seeds it is too much all the same, in others more than one turn takes.
     if (world_.seed() % 4 == 1) options.admission.window = 1;

@@ -36,6 +36,7 @@ protected:
         o.seed = n + seed;
         o.own_heartbeats = own;
         o.keep_bytes = keep;
+        o.backlog_file = backlog;
         o.window_bytes = window;
         o.append_bytes = append;
         return o;
@@ -207,6 +208,7 @@ protected:
     std::vector<GroupMessage> sent;
     u64 clock = kHour, seed = 0;
     bool own = true;
+    MakeBacklogFile backlog;
     std::size_t keep = 16u << 20, window = 4u << 20, append = 1u << 20;
 };
 

@@ -2,6 +2,7 @@
 
 #include <cstdio>
 #include "core/wire/codec.h"
+#include "tests/common/backlog_in_memory.h"
 
 namespace skua::raft {
 
@@ -112,6 +113,7 @@ void GroupWorld::start(At s) {
     o.append_bytes = 400;
     o.window_bytes = 1500;
     o.keep_bytes = 3000;
+    if (o.seed % 2 == 0) o.backlog_file = BacklogInMemory::maker(o.seed % 20'000, o.seed % 61);
     store.group = std::make_unique<Group>(o, past.vote(), std::move(log), store.rows.at, store.installing, clock(s));
     tell(s, "starts, term " + std::to_string(store.group->term().value) + ", log to " +
                 std::to_string(store.group->log().last().value));
