@@ -18,13 +18,15 @@ namespace {
 constexpr u32 kSequentialDepth = 8, kMostDepth = kMaxPiece / kPage;
 constexpr double kMostSeconds = 60;
 
-// Large requests are sequential, with one sync at the end. Small ones go to random places, and each write is synced.
+// Large requests are sequential. Small ones go to random places, and each write is synced.
 struct Pattern {
     const char* name;
     u32 size, depth;
     u64 write_percent;
     u64 least_ns;
     bool sequential() const { return size == kMaxPiece; }
+    // Otherwise a write cache would merge several passes over the file into one, and the disk would seem that much faster.
+    bool syncsEachPass() const { return sequential() && write_percent > 0; }
 };
 
 struct Run {
@@ -52,9 +54,13 @@ Task<Result<>> transfer(Run& run, const Pattern& pattern, u8* bytes) {
     co_return Ok{};
 }
 
+bool goesOn(const Run& run, const Pattern& pattern, u64 now) {
+    if (run.next < (pattern.sequential() ? run.bytes : pattern.size)) return true;
+    return now < run.until && !pattern.syncsEachPass();
+}
+
 Task<> lane(Run& run, const Pattern& pattern, u64 number, Latencies& latencies) {
-    const u64 least_bytes = pattern.sequential() ? run.bytes : pattern.size;
-    for (u64 began = run.ring.now().value; run.result && (began < run.until || run.next < least_bytes);) {
+    for (u64 began = run.ring.now().value; run.result && goesOn(run, pattern, began);) {
         const auto done = co_await transfer(run, pattern, run.memory.data() + number * pattern.size);
         if (!done) run.result = done;
         const u64 now = run.ring.now().value;
@@ -66,16 +72,17 @@ Task<> lane(Run& run, const Pattern& pattern, u64 number, Latencies& latencies) 
 Task<Result<Measured>> pass(Run& run, Pattern pattern) {
     Measured out{pattern.name, pattern.size, pattern.depth, 0, {}};
     const u64 started = run.ring.now().value;
-    run.next = 0;
     run.until = started + pattern.least_ns;
-    TaskGroup lanes;
-    for (u32 i = 0; i < pattern.depth; i++) lanes.spawn(lane(run, pattern, i, out.latencies));
-    co_await lanes.all();
-    CO_TRY_OK(run.result);
-    if (pattern.sequential() && pattern.write_percent > 0) {
+    do {
+        run.next = 0;
+        TaskGroup lanes;
+        for (u32 i = 0; i < pattern.depth; i++) lanes.spawn(lane(run, pattern, i, out.latencies));
+        co_await lanes.all();
+        CO_TRY_OK(run.result);
+        if (!pattern.syncsEachPass()) break;
         auto sync = run.ring.sync(run.fd);
         CO_TRY_OK(co_await sync);
-    }
+    } while (run.ring.now().value < run.until);
     out.ops_per_s = static_cast<double>(out.latencies.ns.size()) * 1e9 / static_cast<double>(run.ring.now().value - started + 1);
     co_return out;
 }
