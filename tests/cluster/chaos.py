@@ -3,14 +3,14 @@ faults, damaged blocks, and when all is whole again.
 
 A subclass of Chaos has a method for each of its KINDS of faults, which takes the name of a disk.
 """
-import collections, glob, mmap, time
+import collections, contextlib, errno, glob, os, time
 
 from checked import paused
 from harness import wait_for
 
 PACE = 10           # seconds from one fault to the next
 LIMIT = 180         # for all that is waited for: a loaded machine is slow
-CELL = 256 << 10
+CELL, PAGE = 256 << 10, 4096
 
 
 class Chaos:
@@ -52,21 +52,23 @@ class Chaos:
         """A reader finds the damage. Which disks have the bytes themselves, and not parity, is chance."""
         for i in range(100):
             path, data = f"/damaged-{len(self.files)}", self.rng.randbytes(3_000_000)
+            since = time.time() - 0.05      # times of files lag by a clock tick
             self.c.skua("put", path, input=data)
             self.files[path] = data
-            if damage(self.disk(name), [data[at:at + 64] for at in range(0, 4 * CELL, CELL)]):
+            if damage(self.disk(name), tuple(data[at:at + 64] for at in range(0, 4 * CELL, CELL)), since):
                 break
         why = f'why="it is bad on disk {self.number(name)}"'
-        before = self.repairs(why)
+        before = self.last_repair(why)
 
         def noticed():
             assert self.c.skua("cat", path).stdout == data, path
-            return self.repairs(why) > before
+            return self.last_repair(why) > before
 
         wait_for(noticed, LIMIT, "the repair of a damaged block")
 
-    def repairs(self, why=""):
-        return sum(why in line for line in self.log("shard").splitlines() if " repair " in line)
+    def last_repair(self, why=""):
+        """Its time, as text. Logs are rotated, so their lines cannot be counted."""
+        return max((line.split()[0] for line in self.log("shard").splitlines() if " repair " in line and why in line), default="")
 
     def whole(self):
         """No span misses a block, and no lost disk is referred to."""
@@ -99,11 +101,11 @@ class Chaos:
             if turn % 3 == 2:       # what is written meanwhile might have one block less already
                 with paused(workers):
                     self.until_whole()
-                    before = self.repairs()
+                    before = self.last_repair()
                     first = kinds.pop()
                     self.strike(first, names[0])
                     if self.rng.random() < 0.5 and first not in self.NO_REPAIR:
-                        wait_for(lambda: self.repairs() > before or self.whole(), LIMIT, "a repair")
+                        wait_for(lambda: self.last_repair() > before or self.whole(), LIMIT, "a repair")
                     self.strike(kinds.pop(), names[1])
             else:
                 self.strike(kinds.pop(), names[0])
@@ -128,16 +130,29 @@ def format_of(disk=None, text=None):
     return dict(line.split(" = ") for line in text.splitlines())
 
 
-def damage(disk, cells):
-    """Spoils one of the cells, by their first bytes, if the disk has one."""
+def damage(disk, cells, since):
+    """Spoils one of the cells, by their first bytes, if the disk has got one since that time."""
     for path in glob.glob(disk + "/segments/*"):
-        try:
-            with open(path, "r+b") as f, mmap.mmap(f.fileno(), 0) as all_of_it:
-                for cell in cells:
-                    at = all_of_it.find(cell)
-                    if at >= 0:
-                        all_of_it[at + 9:at + 15] = b"damage"
+        with contextlib.suppress(FileNotFoundError), open(path, "r+b", 0) as f:     # an empty segment is removed
+            if os.fstat(f.fileno()).st_mtime < since:
+                continue
+            for start, data in pieces_of(f.fileno()):
+                for at in range(0, len(data), PAGE):
+                    if data.startswith(cells, at):
+                        os.pwrite(f.fileno(), b"damage", start + at + 9)
                         return True
-        except (FileNotFoundError, ValueError):
-            continue    # it had only blocks that were erased, or was made just now and is empty
     return False
+
+
+def pieces_of(fd):
+    """The offsets and bytes of a file, without its long holes."""
+    at = 0
+    while True:
+        try:
+            at = os.lseek(fd, at, os.SEEK_DATA)
+        except OSError as e:
+            if e.errno == errno.ENXIO:
+                return
+            raise
+        yield at, os.pread(fd, 4 << 20, at)
+        at += 4 << 20

@@ -2,7 +2,7 @@
 """Six machines, set up by the commands of docs/deploy.md. Every ten seconds a disk is wiped, filled or corrupted, or a machine loses
 power and comes back, under writers and editors. Afterwards every acknowledged byte can be read, and no span misses a block.
 
-    SEED=n chaos_machines_long.py       another order; ten minutes, CHAOS_SECONDS=n for others. Of `make test-long`.
+    SEED=n chaos_machines_long.py       another order; an hour, CHAOS_SECONDS=n for others. Of `make test-long`.
 
 The clients are this process's own, on the machines' switch. As root.
 """
@@ -14,7 +14,7 @@ from checked import Editor, Worker, under_load
 from harness import ROOT, Cluster, can_mount, main, promise, run, wait_for
 from machines import Machines
 
-SECONDS = int(os.environ.get("CHAOS_SECONDS") or 600)
+SECONDS = int(os.environ.get("CHAOS_SECONDS") or 3600)
 SEED = int(os.environ.get("SEED") or 1)
 MACHINES, WITH_METADATA = 6, 3
 DISKS = ("disk0", "disk1")
@@ -103,7 +103,8 @@ def nothing_is_lost_while_disks_and_machines_fail_one_after_the_other():
         run("ip", "addr", "add", "10.0.0.100/24", "dev", "switch")
         with Cluster(directory=f"{machines.scratch}/client", up=False) as c:
             shutil.copytree(f"{machines[0].root}/etc/skua", c.dir)
-            wait_for(lambda: c.status()["healthy"], LIMIT, "a healthy cluster")
+            chaos = MachineChaos(c, random.Random(SEED), machines)
+            chaos.until_whole()
             assert len(c.status()["disks"]) == MACHINES * len(DISKS)
             c.skua("policy", "set", "/", "retention=1s")
             workers = [Worker(c, n) for n in range(4)]
@@ -112,7 +113,6 @@ def nothing_is_lost_while_disks_and_machines_fail_one_after_the_other():
                 workers += [Editor(c, n, mount) for n in range(4, 6)]
             for w in workers:
                 w.pause = 0.2       # the disks are small, and what is replaced stays for half an hour
-            chaos = MachineChaos(c, random.Random(SEED), machines)
             with under_load(c, SEED, workers=workers, limit=LIMIT):
                 chaos.play(workers, SECONDS)
             chaos.check()

@@ -6,7 +6,7 @@ acknowledged byte can be read, no span misses a block, and the disks hold exactl
 
 No span ever loses more blocks than it has parity: a fault begins when all spans are whole, and every third time two disks fail.
 """
-import os, random, shutil, signal, sys
+import contextlib, os, random, shutil, signal, sys
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from chaos import LIMIT, Chaos, format_of
@@ -16,7 +16,7 @@ from harness import LONG, Cluster, can_mount, main, promise, run, wait_for
 SECONDS = int(os.environ.get("CHAOS_SECONDS") or (3600 if LONG else 120))
 SEED = int(os.environ.get("SEED") or 1)
 DISKS = 9           # 4+2 fits although one is full and two are away
-CAPACITY = "4G" if LONG else "900M"
+CAPACITY = "2G" if LONG else "900M"
 
 
 class LocalChaos(Chaos):
@@ -33,7 +33,11 @@ class LocalChaos(Chaos):
         return [f"blocks-{i}" for i in self.rng.sample(range(DISKS), 2)]
 
     def log(self, kind):
-        return "".join(self.c.log(f"{kind}-{n}") for n in range(self.c.replicas))
+        text = ""
+        for name in (f"{kind}-0", f"{kind}-0.1"):
+            with contextlib.suppress(FileNotFoundError):    # there is no older log yet, or it is being rotated
+                text += self.c.log(name)
+        return text
 
     def kill(self, name):
         self.c.kill(name)
@@ -103,6 +107,8 @@ def nothing_is_lost_while_disks_fail_one_after_the_other():
             workers += [Editor(c, n, mount) for n in range(4, 6)]
         else:
             print("no usable /dev/fuse: nobody edits files in place")
+        for w in workers:
+            w.pause = 0.2 if LONG else 0    # replaced data stays for half an hour, and repair must keep up with the faults
         with under_load(c, SEED, workers=workers, limit=LIMIT):
             chaos.play(workers, SECONDS)
         chaos.check()
