@@ -1,4 +1,5 @@
 // What only the registry's leader does: gives groups their members, tells these, judges silent disks.
+#include <fmt/format.h>
 #include <algorithm>
 #include <set>
 #include "cdc/messages.h"
@@ -39,6 +40,15 @@ std::string machineConfig(const Meta& meta, GroupId group) {
     config.shards = meta.config.shards;
     config.policy = meta.config.policy;
     return wire::encode(config);
+}
+
+std::string askToConfirm(const std::set<BlockServiceId>& disks) {
+    if (disks.empty()) return {};
+    return fmt::format(
+        "Repair of disk {0}{1} has not begun, because so many disks have failed within an hour that the network may be the "
+        "reason. "
+        "If the disk is lost, run `skua admin confirm-dead --disk {0}`.",
+        disks.begin()->value, disks.size() > 1 ? fmt::format(" and {} more", disks.size() - 1) : "");
 }
 
 } // namespace
@@ -187,6 +197,7 @@ void Registry::judgeDisks(const store::Reader& r, const Meta& meta, raft::Time n
                 "the reason disk={}",
                 id.value);
     waiting_ = std::move(waiting);
+    leader.trouble("undecided disks", askToConfirm(waiting_));
     if (!decide.disks.empty()) leader.propose(wire::encode(Request{decide}));
 }
 

@@ -92,7 +92,9 @@ Task<Result<>> remove(Client& client, std::string text) {
                             disk.text + " still has blocks of files: `skua status` says how far it is, and what it waits for");
     for (const NamedDisk& disk : disks) {
         CO_TRY_OK(co_await set(client, disk.row.id, DiskState::kRemoved));
-        print(disk.text + ": removed. To use it again, empty its folder and format it anew: `skua-blocks format`\n");
+        // The folder of a dead disk may hold its replacement by now.
+        if (disk.row.state == DiskState::kDead) print(disk.text + ": removed.\n");
+        else print(disk.text + ": removed. To use it again, empty its folder and format it anew: `skua-blocks format`\n");
     }
     co_return Ok{};
 }

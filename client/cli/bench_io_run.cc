@@ -1,5 +1,6 @@
 // The workloads of bench io. Each stream works on its own files, one operation after the other.
 #include "client/cli/bench_io.h"
+#include "client/cli/interrupt.h"
 #include "client/edit.h"
 #include "core/base/random.h"
 
@@ -19,7 +20,7 @@ struct Tally {
         const u64 now = clock.now().value;
         result.latencies.ns.push_back(now - std::exchange(began, now));
         result.bytes += bytes;
-        return now < until;
+        return now < until && !DelayedInterrupt::pending();
     }
 };
 
@@ -29,7 +30,7 @@ public:
     Repeated(Buffer bytes, u64 total, Tally& tally)
         : bytes_(std::move(bytes)), left_(total), tally_(tally), began_(tally.clock.now().value) {}
     Task<Result<Some>> next() override {
-        if (left_ == 0) co_return Some{};
+        if (left_ == 0 || DelayedInterrupt::pending()) co_return Some{};
         if (given_ > 0) tally_.add(began_, given_);
         given_ = std::min<u64>(left_, bytes_.size());
         left_ -= given_;
@@ -120,7 +121,7 @@ Task<Result<>> IoBench::writeLarge(u32 stream, Tally& tally) {
 Task<Result<>> IoBench::readLarge(u32 stream, Tally& tally) {
     u64 began = tally.clock.now().value;
     CO_TRY(const auto file, co_await reader_.fs.open(largeFile(stream)));
-    for (u64 at = 0; at < file->size(); at += kLargeOperation) {
+    for (u64 at = 0; at < file->size() && !DelayedInterrupt::pending(); at += kLargeOperation) {
         CO_TRY_OK(co_await file->pieces(at, kLargeOperation));
         tally.add(began, std::min(kLargeOperation, file->size() - at));
     }
@@ -197,6 +198,7 @@ Task<Result<>> IoBench::runRound(const Workload& workload, IoResult& result) {
     result.rounds.push_back(static_cast<double>(result.bytes - bytes_before) * 1e3 / static_cast<double>(took));
     for (const auto& [name, used] : processorSeconds(process_.config()))
         result.processor[name] += std::max(0.0, used - before[name]);
+    if (DelayedInterrupt::pending()) co_return Error(Code::Unavailable, "the benchmark was interrupted");
     co_return outcome_;
 }
 
@@ -268,6 +270,7 @@ Task<Result<>> IoBench::cleanUp() {
 } // namespace
 
 Result<std::vector<IoResult>> runIoWorkloads(client::Process& process, const IoFlags& flags) {
+    const DelayedInterrupt until_cleaned;
     IoBench bench(process, flags);
     auto results = process.run(bench.measure());
     const auto cleaned = process.run(bench.cleanUp());

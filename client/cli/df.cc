@@ -2,6 +2,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
+#include "client/cli/repairs.h"
 #include "client/cli/waiting_space.h"
 
 namespace skua::cli {
@@ -12,6 +13,12 @@ Task<int> df(Client& client, bool as_json) {
     FileSystem fs(client);
     auto s = co_await fs.space();
     if (!s) co_return fail(s.error());
+    // As in `skua status`, a dead disk no longer counts once repair has replaced its blocks.
+    registry::ClusterMap map = client.cluster.map();
+    if (const auto leaving = disksToEmpty(map); !leaving.empty()) {
+        const RepairReport repairs = co_await askRepairs(client, leaving);
+        s->disks -= static_cast<u32>(forgetLost(map, repairs, client.cluster).size());
+    }
     const client::WaitingSpace waiting = co_await client::askWaitingSpace(client);
     nlohmann::json out = {{"capacity", s->capacity},
                           {"used", s->used},
@@ -38,8 +45,9 @@ Task<int> df(Client& client, bool as_json) {
                   humanBytes(s->free).c_str(), part, "files (by the default)", humanBytes(s->capacity_logical).c_str(),
                   humanBytes(s->bytes).c_str(), humanBytes(s->free_logical).c_str());
     print(text);
-    print(std::to_string(s->files) + " files, " + std::to_string(s->directories) + " directories, " + humanBytes(s->past_bytes) +
-          " in past versions, " + std::to_string(s->disks_up) + " of " + std::to_string(s->disks) + " disks up" +
+    print(std::to_string(s->files) + " files, " + std::to_string(s->directories) +
+          (s->directories == 1 ? " directory, " : " directories, ") + humanBytes(s->past_bytes) + " in past versions, " +
+          std::to_string(s->disks_up) + " of " + std::to_string(s->disks) + " disks up" +
           (s->disks_full ? ", " + std::to_string(s->disks_full) + " full" : std::string()) + "\n");
     print(waitingSpaceText(out));
     co_return kFine;

@@ -8,6 +8,16 @@ namespace skua::cli {
 
 void handleInterrupts();
 
+// While it exists, the first signal only makes pending() true, so that the command can remove what it has stored in the cluster.
+// The destructor then ends the program. Another signal, two seconds or more after the first, ends it at once.
+class DelayedInterrupt {
+public:
+    DelayedInterrupt();
+    ~DelayedInterrupt();
+    DelayedInterrupt(const DelayedInterrupt&) = delete;
+    static bool pending();
+};
+
 // A local file that goes away if we are interrupted. Any number; those past 64 at once are not remembered.
 class Temporary {
 public:

@@ -294,6 +294,11 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     if (!space) report.why_no_space = space.error().message();
     if (levels.wants_attention) report.upgrade = levels.headline + " `skua admin upgrade` says what to do.";
     report.missed_blocks = endangered.text() + repairs.text();
+    if (silent.size() > parity)
+        report.missed_blocks += fmt::format(
+            "more failure domains are missing ({}) than parity can replace ({}), so some files may be unreadable until disks are "
+            "back\n",
+            silent.size(), parity);
     for (const std::string& shard : endangered.unjudged)
         report.missed_blocks += "files that miss blocks could not be counted on " + shard + "\n";
     if (!written)

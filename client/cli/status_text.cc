@@ -129,7 +129,10 @@ struct Problems {
             const bool silent = d["silent"].get<bool>();
             const std::string folder =
                 d.contains("folder") ? fmt::format(" (its folder is {})", shownName(textOf(d, "folder"))) : "";
-            if (d["full"].get<bool>()) text += disk + " is full; new blocks go to other disks. Remove files, or add disks\n";
+            if (d["full"].get<bool>())
+                text +=
+                    disk +
+                    " is full; new blocks go to other disks. Add disks, or remove files and `skua purge -r` their directory\n";
             else if (d["up"].get<bool>()) continue;
             else if (silent && state == "up") {
                 if (!away.contains(server) && !ended.contains(server))
@@ -159,8 +162,9 @@ struct Problems {
         for (const Json& g : f["groups"]) {
             const std::string name = fmt::format("{} {}", textOf(g, "kind"), g["id"].get<u64>()), trouble = textOf(g, "trouble");
             const u64 there = g["there"].get<u64>(), wanted = g["wanted"].get<u64>(), learners = g["learners"].get<u64>();
-            const auto members = g["members"].get<std::vector<std::string>>();
+            auto members = g["members"].get<std::vector<std::string>>();
             if (textOf(g, "leader").empty()) {
+                std::ranges::sort(members);
                 add(!trouble.empty()  ? "no leader: " + trouble
                     : members.empty() ? "no leader: the registry has not chosen its members yet"
                                       : fmt::format("no leader; a majority of its members must run: {}", joined(members)),

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """`skua bench io` and `skua bench disk` report consistent figures, refuse bad options, and leave nothing behind."""
-import json, os, sys, tempfile
+import json, os, signal, subprocess, sys, tempfile
 from xml.etree import ElementTree
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import BUILD, Cluster, main, promise, run
+from harness import BUILD, Cluster, main, promise, run, wait_for
 
 SHORT = ("--mib", "16", "--seconds", "0.05")
 
@@ -49,6 +49,19 @@ def bench_io_runs_all_workloads_also_without_two_disks():
         for flag, value, said in (("--degraded", 3, "at most 2"), ("--workload", "x", "sequential"), ("--plot", absent, absent), ("--disk", absent, absent)):
             refused = c.skua(*command, flag, value, check=False)
             assert refused.returncode and said.encode() in refused.stderr, refused
+        assert b".bench" not in c.skua("find", "/").stdout
+
+
+@promise
+def an_interrupted_bench_io_removes_its_files():
+    with Cluster(disks=6, shards=1) as c:
+        bench = subprocess.Popen([c.binary(), "bench", "io", "--mib", "16", "--seconds", "0.2", "--rounds", "100", "--workload", "random"], env=c.env)
+        try:
+            wait_for(lambda: b"stream-0" in c.skua("find", "/").stdout, 60, "the benchmark's file")
+            bench.send_signal(signal.SIGINT)
+            assert bench.wait(30) == 130
+        finally:
+            bench.kill()
         assert b".bench" not in c.skua("find", "/").stdout
 
 

@@ -60,11 +60,24 @@ def a_lost_disk_is_repaired_and_forgotten_and_two_more_may_go():
         print(f"whole again {time.monotonic() - died:.1f} s after the disk was lost")
         assert "blocks-1" not in {s["name"] for s in done["servers"]}, done
         wait_for(lambda: c.status_text().startswith("healthy"), 30, "a healthy cluster")
+        assert b" 7 of 7 disks up" in c.skua("df").stdout
         assert "why=\"disk" in c.log("shard-0"), "a line of the log for each decision"
         assert c.skua("admin", "fsck").returncode == 0
         for name in ("blocks-2", "blocks-5"):
             c.kill(name)
         assert_readable(c, files)
+
+
+@promise
+def status_asks_for_confirm_dead_when_too_many_disks_fail():
+    with Cluster(disks=8, shards=1, options=("--set", "dead_after=5s")) as c:
+        c.skua("put", "/file", input=bytes(range(256)) * 8192)
+        for n in range(6):
+            c.kill(f"blocks-{n}")
+        wait_for(lambda: "`skua admin confirm-dead --disk " in c.status_text(), 40, "the request")
+        assert "some files may be unreadable" in c.status_text()
+        c.up()
+        wait_for(lambda: c.status()["healthy"], 40, "a healthy cluster")
 
 
 @promise
