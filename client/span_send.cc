@@ -246,7 +246,10 @@ Task<> driveBlock(std::shared_ptr<SpanJob> job, u32 index) {
         if (last->finished && last->error.code == Code::Ok) block.won = last;
         break;
     }
-    for (std::size_t i = 0; i < block.attempts.size(); i++) co_await services.askForRoom(block.attempts[i]->service);
+    for (std::size_t i = 0; i < block.attempts.size(); i++) {
+        const BlockServiceId disk = block.attempts[i]->service;
+        co_await services.askForRoom(disk);
+    }
     block.settled = true;
     job->changed.pulse();
     co_return Ok{};

@@ -311,6 +311,7 @@ def a_database_hears_that_it_is_full_also_where_others_filled_the_disks():
         wait_for(lambda: all(d["full"] for d in c.status()["disks"]), 15, "all disks being full")
         # A disk is "full" with up to 4 MiB left, so that report may be older than the last files. A span needs five of the six disks.
         wait_for(lambda: sum(d["free"] <= MIB // 4 for d in c.status()["disks"]) >= 2, 15, "the reports after the last file")
+        time.sleep(1)   # a mount trusts reports that it got less than a second ago (kRoomFresh)
         try:
             db.execute("insert into t (b) values (?)", (BYTES[:MIB],))
             db.commit()
