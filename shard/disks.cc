@@ -35,7 +35,7 @@ void Disks::hear(const std::vector<registry::DiskHint>& hints) {
     std::vector<u64> free, size; // by failure domain
     std::size_t heard = 0, expected = 0;
     for (const registry::DiskHint& hint : hints) {
-        // A replaced disk stays dead for ever. Reclaim checks that no span waits for it.
+        // The map lists a replaced disk as dead. Reclaim keeps past versions while a span has a block on a dead disk.
         expected += state(hint.id) != registry::DiskState::kRemoved && state(hint.id) != registry::DiskState::kDead;
         if (!takesBlocks(hint.id) || !hint.up || hint.free == 0) continue;
         heard++;
