@@ -56,7 +56,7 @@ def types_tags_letters_and_numbers_stay():
     assert not complaint(types, ("STRONG_ID(ServerId, u32)", f"WIDENED_ID(ServerId, u32, {NEXT}, u64)"))
     assert "was `u32 blocks` and is `u64 blocks`" in complaint("shard/schema.h", ("u32 blocks = 0; // of the content, there", "u64 blocks = 0;"))
     assert "Tags are never reused" in complaint("blocks/messages.h", ("MESSAGE(5, DropBlock)", "MESSAGE(12, DropBlock)"), ("MESSAGE(11, Troubles)", "MESSAGE(5, Troubles)"))
-    assert "keep it, and answer it" in complaint("shard/messages.h", ("MESSAGE(17, Check)", "MESSAGE(29, Check)"))
+    assert "keep it, and answer it" in complaint("shard/read_messages.h", ("MESSAGE(17, Check)", "MESSAGE(29, Check)"))
     assert "keep the table" in complaint("shard/schema.h", ("Table<'y'", "Table<'l'"))
     assert "Numbers stay with their values" in complaint("registry/messages.h", ("kReadOnly = 1, kDraining = 2", "kReadOnly = 1, kNew = 2, kDraining = 5"))
     assert not complaint("registry/messages.h", ("kRemoved = 4", "kRemoved = 4, kNew = 5"))

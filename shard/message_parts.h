@@ -1,0 +1,67 @@
+// What several of a shard's requests and replies contain (messages.h).
+#pragma once
+
+#include <optional>
+#include "core/base/message.h"
+#include "core/base/result.h"
+#include "core/data/rows.h"
+#include "core/wire/codec.h"
+
+namespace skua::shard {
+
+// The proof that the block at the same place in SpanRecord::blocks is durable; with the span's record it
+// makes a Receipt. For a block that was left out (service 0) it is empty.
+struct Proof {
+    Incarnation incarnation;
+    Mac mac{};
+    FIELDS(incarnation, mac)
+};
+struct SpanWithProofs {
+    SpanRecord span;
+    std::vector<Proof> proofs; // as many as span.blocks
+    FIELDS(span, proofs)
+};
+// A file's bytes: inline, or spans that cover 0..size without a gap; staged ones (StageSpans) come first
+// and are not repeated here.
+struct NewContent {
+    ContentId content; // from the reservation's range; also for inline bytes
+    u64 size = 0;
+    std::optional<Bytes> inline_bytes;
+    u32 span_count = 0;                // staged and given together
+    std::vector<SpanWithProofs> spans; // at most kMaxSpansPerCommit
+    FIELDS(content, size, inline_bytes, span_count, spans)
+};
+struct Xattr {
+    std::string name;
+    Bytes value;
+    FIELDS(name, value)
+};
+struct DirEntry {
+    u64 cookie = 0; // of this entry: pass it to go on behind it
+    std::string name;
+    InodeId inode;
+    std::optional<Attributes> attributes; // where the inode lives in this shard
+    FIELDS(cookie, name, inode, attributes)
+};
+struct PastEntry {
+    std::string name;
+    Wall until; // when the name stopped naming it: with the name, its identity
+    InodeId inode;
+    Wall purge; // when retention ends
+    std::optional<Attributes> attributes;
+    FIELDS(name, until, inode, purge, attributes)
+};
+struct PastContent {
+    Wall until;
+    u64 size = 0;
+    Wall mtime, purge;
+    ContentId content;
+    FIELDS(until, size, mtime, purge, content)
+};
+// A shard's totals as it keeps them (what they are: Usage). Signed: differences are added.
+struct TotalsRow {
+    i64 inodes = 0, files = 0, directories = 0, bytes = 0, past_bytes = 0, garbage_blocks = 0;
+    FIELDS(inodes, files, directories, bytes, past_bytes, garbage_blocks)
+};
+
+} // namespace skua::shard
