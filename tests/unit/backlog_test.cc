@@ -52,6 +52,12 @@ TEST_F(Behind, AFormerLeaderWithUncommittedEntriesCatchesUpToo) {
     cutOff(away);
     for (int i = 0; i < 200; i++) propose(away, "lost");
     run(3 * kSecond);
+    // The next leader begins its search for the common entry behind these.
+    for (int i = 0; i < 20; i++) propose(leader(), "x"), settle();
+    const u32 third = other(away, leader());
+    step(leader(), Transfer{member(third)});
+    run(kSecond);
+    ASSERT_EQ(leader(), third);
     write(300);
     EXPECT_TRUE(comeBack());
     EXPECT_FALSE(has(away, "lost"));
@@ -64,6 +70,8 @@ TEST_F(Behind, AFormerLeaderWithUncommittedEntriesCatchesUpToo) {
 TEST_F(Behind, AFollowerThatMissedTooMuchGetsASnapshot) {
     miss(1000);
     run(kSecond);
+    ASSERT_EQ(nodes[leader()].snapshots.size(), 1u);
+    step(leader(), SnapshotEnded{member(away)}); // it could not be sent
     write(200);
     EXPECT_TRUE(allSpaceIsFree()); // later entries are of no use to it
     EXPECT_FALSE(comeBack());
