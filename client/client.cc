@@ -65,6 +65,7 @@ Task<Result<>> Client::start(u64 limit_ns) {
 }
 
 void Client::stop() {
+    spaceWait.stop();
     cluster.stop();
     folds.stop();
     metadata.reservations().stop();

@@ -16,6 +16,7 @@
 #include "client/folds.h"
 #include "client/metadata.h"
 #include "client/services.h"
+#include "client/space_wait.h"
 
 namespace skua {
 class Offload;
@@ -32,6 +33,7 @@ struct ClientOptions {
     u64 read_ahead_budget = 128u << 20; // bytes of read-ahead of all readers together
     u64 read_ahead_most = 16u << 20;    // of one reader
     Services::Patience patience;        // with block services that are away
+    u64 space_wait_ns = ~0ull;          // shortens the wait for space (space_wait.h)
     u64 reservation_s = 0;              // Reservations::setLife()
 };
 
@@ -77,6 +79,7 @@ public:
     BufferPool blocks; // of 4 MiB: one block being written
     Budget spanBudget, readAheadBudget;
     Claims claims{*this};
+    SpaceWait spaceWait{*this};
     Folds folds{*this};
     Monotonic oldShardsUntil; // until then, edits use neither patches nor partial spans
 

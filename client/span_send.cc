@@ -273,7 +273,6 @@ constexpr u64 kWaitMin = 200 * kMillisecond, kWaitMax = 1 * kSecond; // a hard m
 // as that takes, others a few seconds: after a sleep no disk seems to answer.
 bool worthWaiting(const SpanJob& job, u32 least, std::string& why) {
     Services& services = job.client.services;
-    if (job.abandoned) return false;
     const Services::Shortage s = services.shortage(job.block_length);
     why = s.why;
     if (s.live < least) return s.hoped >= least && (services.hard() || services.waitForMore());
@@ -341,14 +340,21 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
     const u32 all = job->geometry.blocks(), least = leastDomains(job->geometry);
     {
         DiskWait wait(client.services);
+        std::optional<Monotonic> full_since;
         for (u64 pause = kWaitMin;; pause = std::min(pause * 2, kWaitMax)) {
             (void)co_await sendBlocks(job);
-            std::string why;
-            if (wholeOf(*job) >= least || !worthWaiting(*job, least, why)) break;
-            wait.waits(why.substr(std::min<std::size_t>(why.size(), 2))); // without "; "
-            Sleep nap(client.clock, pause);
-            co_await nap;
-            (void)co_await client.cluster.refresh();
+            if (wholeOf(*job) >= least || job->abandoned) break;
+            if (std::string why; worthWaiting(*job, least, why)) {
+                wait.waits(why.substr(std::min<std::size_t>(why.size(), 2))); // without "; "
+                Sleep nap(client.clock, pause);
+                co_await nap;
+                (void)co_await client.cluster.refresh();
+            } else {
+                if (whyNot(*job).code != Code::NoSpace) break;
+                if (!full_since) full_since = client.clock.now();
+                const bool again = co_await client.spaceWait.pause(*full_since);
+                if (!again || job->abandoned) break;
+            }
             job->avoid.clear();
             for (BlockJob& b : job->blocks) {
                 if (b.won) continue;

@@ -19,6 +19,7 @@ struct FileHandle {
     pid_t opener = 0;  // the thread
     bool left = false; // its process has closed it
     bool direct = false;
+    bool uncached = false;    // it reads past the page cache, which other handles still use (-o direct_read_mib)
     u64 number = 0;           // no other one's; owns its flock()
     bool flocked = false;     // that was asked for
     std::set<u64> lockOwners; // who asked for fcntl() locks through it and has not closed it

@@ -272,6 +272,7 @@ int serve(Settings& settings) {
     options.client.limits.total_ns = wanted.soft ? wanted.timeout_s * kSecond : 0;
     const u64 patience = wanted.soft ? wanted.timeout_s * kSecond : 10 * kSecond;
     options.client.patience = {patience, patience, wanted.soft ? patience : 5 * kSecond, !wanted.soft};
+    if (wanted.soft) options.client.space_wait_ns = patience;
     net::Monitor monitor;
     if (!wanted.monitor.empty()) {
         const Result<> started = monitor.start(wanted.monitor);
@@ -307,6 +308,7 @@ int serve(Settings& settings) {
             return expireNames(telling, served, names);
         };
     mount.directIo = (*session)->directIo() && !wanted.cached;
+    if (wanted.direct_read && !mount.directIo) log::warn("-o direct_read_mib has no effect, because it needs Linux 6.6");
     mount.accessTimes.flags = [point = settings.mountpoint] {
         const auto mounted = client::mountedAt(point);
         return mounted ? mounted->flags : 0;

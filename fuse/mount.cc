@@ -82,6 +82,7 @@ Task<Result<>> Mount::waitBriefly(AskedPtr asked) {
 Task<> Mount::finish(std::shared_ptr<Event> done) {
     stop_.set();
     client.folds.stop();
+    client.spaceWait.stop();
     auto told = accessTimes.done().wait(clock, kAccessTimesGrace);
     (void)co_await told;
     // What still asks does so for callers that have gone, or lets go of something: once more, and no longer.

@@ -33,6 +33,8 @@ std::string optionHelp() {
            "  monitor=ADDRESS     as --monitor, for /etc/fstab\n"
            "  writeback           accepted, but without effect\n"
            "  cached              also uses the kernel's page cache for files that are being written\n"
+           "  direct_read_mib=N   files of at least N MiB are read without the page cache, which is faster for reading\n"
+           "                      them once in large pieces, and slower for small or repeated reads (default: off)\n"
            "  io_uring, dev_fuse  how the kernel passes requests (default: io_uring, if it is available)\n"
            "  depth=N             requests at the same time per queue, 1 to 1024 (default: 32)\n"
            "  pin                 keeps the driver's thread on one processor\n"
@@ -52,8 +54,8 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
             char* end = nullptr;
             const double number = std::strtod(value.c_str(), &end);
             const bool is_number = !value.empty() && *end == 0 && number >= 0 && number < 1e9;
-            const std::set<std::string> numbers = {"depth",   "attr_timeout", "entry_timeout", "negative_timeout",
-                                                   "timeout", "dirty_mib"};
+            const std::set<std::string> numbers = {"depth",   "attr_timeout", "entry_timeout",  "negative_timeout",
+                                                   "timeout", "dirty_mib",    "direct_read_mib"};
             if (numbers.contains(name) && !is_number)
                 return Error(Code::Invalid, "-o " + option + ": write a number, such as " + name + "=1");
             if (name.empty() || ignored.contains(name) || name.starts_with("x-") || name.starts_with("comment")) continue;
@@ -81,9 +83,11 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
             else if (name == "monitor" && !value.empty()) options.monitor = value;
             else if (name == "timeout" && number >= 1) options.timeout_s = static_cast<u64>(number);
             else if (name == "dirty_mib") options.dirty_mib = static_cast<u64>(number);
+            else if (name == "direct_read_mib") options.direct_read = static_cast<u64>(number * (1u << 20));
             else if (numbers.contains(name)) return Error(Code::Invalid, "-o " + option + ": out of range");
             else options.others.push_back(option);
         }
+    if (options.cached && options.direct_read) return Error(Code::Invalid, "-o cached and -o direct_read_mib exclude each other");
     return options;
 }
 

@@ -1,6 +1,7 @@
 // Options of a mount, as -o gives them: ours, and those that libfuse or the kernel take.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <vector>
 #include "core/base/result.h"
@@ -23,6 +24,7 @@ struct MountOptions {
     bool local_locks = false;        // between programs of this mount only, as the kernel does it
     u64 timeout_s = 30;              // soft: how long a server may be away
     u64 dirty_mib = 256;             // uncommitted bytes in memory
+    std::optional<u64> direct_read;  // readers of files with at least so many bytes bypass the page cache
     std::string monitor;             // address for metrics (core/net/monitor.h)
     std::vector<std::string> others; // for libfuse
 };

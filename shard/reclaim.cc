@@ -13,7 +13,7 @@ namespace skua::shard {
 
 namespace {
 
-constexpr u32 kExpiriesPerLook = 256;
+constexpr u32 kExpiriesPerLook = 256, kLooksPerQuestion = 4;
 constexpr u64 kBetweenLooks = 50 * kMillisecond;
 constexpr u64 kBetweenRounds = 15 * kSecond; // by then the disks have erased the blocks, and have reported it
 constexpr u64 kAfterPressure = 5 * kMinute;
@@ -64,6 +64,17 @@ std::vector<ExpiryKey> nextKeys(const store::Reader& rows, std::optional<ExpiryK
 bool refersToDeadDisk(const store::Reader& rows, const Disks& disks) {
     const auto dead = [&](BlockServiceId disk) { return disks.state(disk) == registry::DiskState::kDead; };
     return std::ranges::any_of(servicesIn<OnServices>(rows), dead);
+}
+
+// Whether full disks will end the retention of a past version within a minute. It looks at a bounded number of them.
+bool retentionEndsSoon(const Reading& r) {
+    if (!r.disks || r.disks->pressure() != Pressure::kFull) return false;
+    if (raft::Restored::has(r.rows, {}) || refersToDeadDisk(r.rows, *r.disks)) return false;
+    std::optional<ExpiryKey> cursor = firstOn(r.rows, Scale::kWall);
+    for (u32 looks = 0; cursor && looks < kLooksPerQuestion; looks++)
+        for (const ExpiryKey& key : nextKeys(r.rows, cursor, ~0ull))
+            if (freedBy(r.rows, key, Age{~0ull}).value_or(kSizeElsewhere) > 0) return true;
+    return cursor.has_value(); // one of the others may free space
 }
 
 } // namespace
@@ -142,6 +153,7 @@ GetWaiting::Reply waitingSpace(const Reading& r) {
         };
         Expiries::scan(r.rows, scale, visit, firstOn(r.rows, scale));
     }
+    if (reply.past_in_ns > kShortSafeAge && retentionEndsSoon(r)) reply.past_in_ns = kShortSafeAge;
     return reply;
 }
 

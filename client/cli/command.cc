@@ -111,7 +111,8 @@ int withProcess(const Settings& settings, const std::function<int(client::Proces
     client::ProcessOptions options;
     options.client.limits = limits;
     options.config = settings.config;
-    options.waiting = [](const std::string& why) { std::fprintf(stderr, "skua: waiting for the cluster: %s\n", why.c_str()); };
+    const auto waiting = [](const std::string& why) { std::fprintf(stderr, "skua: waiting for the cluster: %s\n", why.c_str()); };
+    options.waiting = waiting;
     auto process = client::Process::make(std::move(options));
     if (!process) {
         const Error& e = process.error();
@@ -120,6 +121,7 @@ int withProcess(const Settings& settings, const std::function<int(client::Proces
                                     ? "; `skua cluster up` makes a cluster on this machine"
                                     : ""));
     }
+    (*process)->client().spaceWait.tell = waiting;
     return work(**process);
 }
 

@@ -11,10 +11,12 @@ namespace {
 
 FileHandle& handleOf(const fuse_file_info* fi) { return *reinterpret_cast<FileHandle*>(fi->fh); }
 
-Task<> read(Mount& mount, Request request, NodePtr node, u64 offset, u64 size, int flags, LockUser user) {
+Task<> read(Mount& mount, Request request, NodePtr node, u64 offset, u64 size, int flags, LockUser user, bool uncached) {
     const std::shared_ptr<Content> content = node->content;
     Result<> sure = Ok{};
     if (node->locks) sure = co_await checkLocks(mount, node, user);
+    // Before other reads, the kernel asks whether the file has changed.
+    if (sure && uncached) sure = co_await mount.refresh(node);
     if (!sure) {
         request.fail(sure.error());
         co_return Ok{};
@@ -42,6 +44,15 @@ u64 bytesToStore(const Content& content, const Bytes& what) {
     return inside ? std::min(size, content.overlay().bytes() + what.bytes.size()) : size;
 }
 
+Task<Result<>> waitForRoom(Mount& mount, const Request& request, NodePtr node, u64 bytes) {
+    for (const Monotonic since = mount.clock.now();;) {
+        auto room = co_await mount.room(node, bytes);
+        if (room || request.answered()) co_return room;
+        const bool again = co_await mount.client.spaceWait.pause(since);
+        if (!again) co_return room;
+    }
+}
+
 Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
     Result<> sure = Ok{};
     if (node->locks) sure = co_await checkLocks(mount, node, what.user);
@@ -62,7 +73,7 @@ Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
             node->cachedContent = ContentId(); // its page is at the wrong place
         };
         toTheEnd();
-        auto done = co_await mount.room(node, bytesToStore(*node->content, what));
+        auto done = co_await waitForRoom(mount, request, node, bytesToStore(*node->content, what));
         if (done) done = co_await mount.allowance.admit(node, what.offset, what.offset + what.bytes.size());
         if (request.answered()) co_return Ok{};
         if (done && request.takesPrivileges()) done = co_await dropPrivileges(mount, node, request.caller());
@@ -131,7 +142,8 @@ void onRead(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_inf
     const FileHandle& handle = handleOf(fi);
     Request request(mount, req);
     const LockUser user{handle.number, request.pid()};
-    mount.start(read(mount, std::move(request), handle.node, static_cast<u64>(offset), size, handle.flags, user));
+    mount.start(
+        read(mount, std::move(request), handle.node, static_cast<u64>(offset), size, handle.flags, user, handle.uncached));
 }
 
 void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t offset, fuse_file_info* fi) {

@@ -42,7 +42,9 @@ FileHandle* newHandle(Mount& mount, const NodePtr& node, const Request& request,
     handle->direct = mount.directIo && (node->direct > 0 || alone);
     node->direct += handle->direct;
     node->editors += handle->edits();
-    fi.direct_io = handle->direct;
+    const std::optional<u64> large = mount.options.direct_read;
+    handle->uncached = mount.directIo && large && !handle->writes() && node->content->size() >= *large;
+    fi.direct_io = handle->direct || handle->uncached;
     fi.fh = reinterpret_cast<u64>(handle);
     return handle;
 }

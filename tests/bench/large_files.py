@@ -19,22 +19,23 @@ def uncache(path):
         os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
-def processor_seconds(c):
+def processor_seconds(c, mount):
     """What each kind of process has used so far. "command" is `skua cp` or `dd`."""
     def used(pid):
         with open(f"/proc/{pid}/stat", encoding="utf-8") as f:
             return sum(map(int, f.read().rsplit(")", 1)[1].split()[11:13])) / os.sysconf("SC_CLK_TCK")
     return {"command": sum(resource.getrusage(resource.RUSAGE_CHILDREN)[:2]),
-            "mount": used(driver(c.mounted)) if c.mounted else 0,
+            "mount": used(driver(mount)) if mount else 0,
             "block servers": sum(used(c.pid(f"blocks-{i}")) for i in range(c.disks)),
             "metadata": sum(used(c.pid(f"{kind}-0")) for kind in ("registry", "cdc", "shard"))}
 
 
-def transfer(c, mib, *command):
+def transfer(c, mib, *command, mount=None):
     """Returns MB/s, and the processor seconds per GiB of each kind of process."""
-    before = processor_seconds(c)
+    mount = mount or c.mounted
+    before = processor_seconds(c, mount)
     took = seconds(lambda: run(*command, env=c.env, timeout=600))
-    return mib * 1.048576 / took, {name: (used - before[name]) * 1024 / mib for name, used in processor_seconds(c).items()}
+    return mib * 1.048576 / took, {name: (used - before[name]) * 1024 / mib for name, used in processor_seconds(c, mount).items()}
 
 
 def record_transfer(record, title, rounds, raw):
@@ -55,10 +56,11 @@ def bench_large(record, raw_disk, quick):
     mib, raw, found, local, holes = 128 if quick else 1024, [], {}, [], []
     with Cluster(disks=8, shards=8) as c:
         source, mount = f"{c.scratch}/source", c.mount() if can_mount() else None
+        direct = c.another_mount("direct_read_mib=64") if mount else None
         write_file(source, mib)
 
-        def measure(title, *command):
-            found.setdefault(title, []).append(transfer(c, mib, *command))
+        def measure(title, *command, mount=None):
+            found.setdefault(title, []).append(transfer(c, mib, *command, mount=mount))
         for i in range(1 if quick else 5):
             raw.append(raw_disk(c.scratch))
             uncache(source)
@@ -76,6 +78,7 @@ def bench_large(record, raw_disk, quick):
                 holes.append(transfer(c, mib, "dd", f"if={mount}/hole", "of=/dev/null", "bs=1M")[0])
                 uncache(f"{mount}/hole")
                 measure("reading on the mount with O_DIRECT, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M", "iflag=direct")
+                measure("reading on a mount with direct_read_mib, cold", "dd", f"if={direct}/{i}", "of=/dev/null", "bs=1M", mount=direct)
     for title, rounds in found.items():
         record_transfer(record, title, rounds, raw)
     if mount:

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Quotas, fallocate, and what df says while the disks fill and empty."""
-import errno, json, os, sys
+import concurrent.futures, errno, json, os, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, main, promise, run, wait_for
@@ -136,6 +136,27 @@ def the_disks_take_what_df_says_and_give_it_back():
         assert b"waiting to be freed" in c.skua("df").stdout
         wait_for(lambda: free(m) > 0.95 * promised, 150, "the space of the removed files")
         write(f"{m}/again", int(0.9 * promised))
+
+
+def replace_nearly_everything(on_the_mount):
+    with Cluster(**SMALL_DISKS) as c:
+        c.wait_for_level()
+        m = c.mount()
+        mib = int(0.7 * free(m) / MIB)
+        for name in ("a", "b"):
+            write(f"{m}/{name}", mib // 2 * MIB)
+            os.unlink(f"{m}/{name}")
+        if on_the_mount:
+            write(f"{m}/new", mib * MIB)
+        else:
+            assert b"the disks are full until" in c.skua("put", "/new", input=BYTES * mib, timeout=240).stderr
+        assert c.skua("cat", "/new").stdout == BYTES * mib
+
+
+@promise
+def a_large_file_waits_for_the_space_of_removed_files():
+    with concurrent.futures.ThreadPoolExecutor() as pool:  # each takes over a minute, and is idle for most of it
+        list(pool.map(replace_nearly_everything, (True, False)))
 
 
 @promise

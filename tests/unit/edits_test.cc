@@ -1,6 +1,7 @@
 // Patches, partial spans and folds: the client library over real shards, compared with a plain string.
 #include "client/edit.h"
 #include "client/ranges.h"
+#include "client/space.h"
 #include "shard/invariants.h"
 #include "tests/unit/client_world.h"
 
@@ -352,6 +353,18 @@ TEST_F(Reclaiming, FullDisksFreeRemovedFilesAfterAMinuteButNotOpenOrSmallOnes) {
     wait(kMinute, 0);
     EXPECT_EQ(count<shard::Garbage>(), 6u);
     EXPECT_EQ(count<shard::PastEntries>(), 1u);
+}
+
+TEST_F(Reclaiming, WritersAreToldThatSpaceComesSoonOnlyIfItDoes) {
+    const auto next = [&] { return w.run(client::askWaitingSpace(w.client)).past_in_ns.value(); };
+    ASSERT_TRUE(w.put("/small", "it has no blocks"));
+    ASSERT_TRUE(w.run(w.client.metadata.unlink(kRoot, "small")));
+    wait(kSecond, 0);
+    EXPECT_GT(next(), kMinute);
+    removeAFile();
+    EXPECT_LE(next(), kMinute);
+    wait(kSecond, 0, false);
+    EXPECT_GT(next(), kMinute);
 }
 
 TEST_F(Reclaiming, SmallFilesAndEditsGoToBlocksIfTheMetadataDiskIsFillingUp) {
