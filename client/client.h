@@ -79,7 +79,7 @@ public:
     BufferPool blocks; // of 4 MiB: one block being written
     Budget spanBudget, readAheadBudget;
     Claims claims{*this};
-    SpaceWait spaceWait{*this};
+    SpaceWait spaceWait{*this, options.space_wait_ns};
     Folds folds{*this};
     Monotonic oldShardsUntil; // until then, edits use neither patches nor partial spans
 

@@ -157,6 +157,7 @@ Task<Result<Attributes>> FileSystem::putFile(std::string path, PutOptions option
 
 Task<Result<Attributes>> FileSystem::putFileAt(InodeId dir, std::string name, PutOptions options, Source& source) {
     CO_TRY(Policy policy, co_await client_.metadata.policyOf(dir));
+    CO_TRY_OK(co_await client_.spaceWait.checkFile(policy, source.knownData()));
     FileWriter writer(client_, std::move(policy), dir.shard());
     auto put = co_await fill(writer, dir, std::move(name), std::move(options), source);
     if (!put) {

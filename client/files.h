@@ -35,7 +35,8 @@ public:
         StripeRead read;
     };
     virtual Direct direct() { return {}; }
-    virtual void taken(u64) {} // of direct(): next() goes on behind them
+    virtual u64 knownData() const { return 0; } // it has at least so many bytes that are not holes
+    virtual void taken(u64) {}                  // of direct(): next() goes on behind them
 };
 class MemorySource final : public Source {
 public:

@@ -333,6 +333,18 @@ u32 wholeOf(const SpanJob& job) {
     return whole;
 }
 
+// Blocks are missing. Returns true after a pause if full disks are the reason, and they may have room soon.
+Task<bool> waitForSpace(const SpanJob& job, Monotonic since) {
+    SpaceWait& wait = job.client.spaceWait;
+    if (wait.unwanted && wait.unwanted(job.content)) co_return false;
+    if (wholeOf(job) < leastDomains(job.geometry)) {
+        if (whyNot(job).code != Code::NoSpace) co_return false;
+        co_return co_await wait.pause(since);
+    }
+    if (job.client.services.shortage(job.block_length).live < job.geometry.blocks()) co_return false;
+    co_return co_await wait.pauseForParity(since);
+}
+
 } // namespace
 
 Task<> runSpan(std::shared_ptr<SpanJob> job) {
@@ -343,18 +355,18 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
         std::optional<Monotonic> full_since;
         for (u64 pause = kWaitMin;; pause = std::min(pause * 2, kWaitMax)) {
             (void)co_await sendBlocks(job);
-            if (wholeOf(*job) >= least || job->abandoned) break;
-            if (std::string why; worthWaiting(*job, least, why)) {
+            if (wholeOf(*job) == all || job->abandoned) break;
+            if (std::string why; wholeOf(*job) < least && worthWaiting(*job, least, why)) {
                 wait.waits(why.substr(std::min<std::size_t>(why.size(), 2))); // without "; "
                 Sleep nap(client.clock, pause);
                 co_await nap;
                 (void)co_await client.cluster.refresh();
             } else {
-                if (whyNot(*job).code != Code::NoSpace) break;
                 if (!full_since) full_since = client.clock.now();
-                const bool again = co_await client.spaceWait.pause(*full_since);
+                const bool again = co_await waitForSpace(*job, *full_since);
                 if (!again || job->abandoned) break;
             }
+            if (job->completed) job->completed_at = client.clock.now(); // otherwise every disk would seem slow
             job->avoid.clear();
             for (BlockJob& b : job->blocks) {
                 if (b.won) continue;

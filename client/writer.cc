@@ -109,7 +109,12 @@ Task<Result<u64>> FileWriter::appendFrom(const StripeRead& read, u64 at, u64 byt
 Task<Result<>> FileWriter::checkSpace() {
     const u64 more = inSpans_ - std::exchange(admitted_, inSpans_);
     if (more == 0) co_return Ok{};
-    CO_TRY_OK(co_await client_.claims.admit(more));
+    for (const Monotonic since = client_.clock.now();;) {
+        const auto admitted = co_await client_.claims.admit(more);
+        if (admitted) break;
+        const bool again = co_await client_.spaceWait.pause(since);
+        if (!again) co_return admitted;
+    }
     if (policy_.quota_root.none()) co_return Ok{};
     CO_TRY(shard::Quota quota, co_await client_.metadata.quotas().get(policy_.quota_root));
     quota.used = {};

@@ -27,9 +27,19 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
       linkRepeats(now),
       memory(options.dirty_mib << 20) {
     client.metadata.locks().setTold([this](const std::vector<InodeId>& inodes) { locksLost(inodes); });
+    client.spaceWait.unwanted = [this](ContentId content) {
+        return std::ranges::any_of(withContent_, [content](const auto& one) {
+            const NodePtr node = one.second.lock();
+            const Stream* stream = node && node->discarders > 0 && node->content ? node->content->stream().get() : nullptr;
+            return stream && stream->content() == content;
+        });
+    };
 }
 
-Mount::~Mount() { client.metadata.locks().setTold({}); }
+Mount::~Mount() {
+    client.metadata.locks().setTold({});
+    client.spaceWait.unwanted = {};
+}
 
 void Mount::startBackground() {
     client.metadata.watches().start(
@@ -377,6 +387,7 @@ Task<Result<Attributes>> Mount::makeEmpty(InodeId dir, std::string name, Inherit
 }
 
 void Mount::removed(const NodePtr& node) {
+    client.spaceWait.fileRemoved();
     if (node->attributes.nlink > 0) node->attributes.nlink--;
     node->heardAt = 0;
     changed(node);

@@ -33,6 +33,14 @@ namespace {
 constexpr u64 kLate = kSecond; // an answer may reach the kernel's cache later than we gave it
 }
 
+Task<> acquireToDiscard(NodePtr node) {
+    node->discarders++;
+    auto turn = node->lock.acquire();
+    co_await turn;
+    node->discarders--;
+    co_return Ok{};
+}
+
 Nodes::Nodes(Clock& clock, u64 keeps_ns) : clock_(clock), keeps_(keeps_ns + kLate) {
     auto root = std::make_shared<Node>();
     root->ino = 1;

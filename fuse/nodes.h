@@ -80,7 +80,8 @@ struct Node {
 
     ContentId cachedContent; // what the kernel's pages show
     Generation cachedGeneration;
-    Semaphore lock{1}; // who changes or commits content, or a pending one's attributes
+    u32 discarders = 0; // requests that wait for the lock in order to remove or replace the content
+    Semaphore lock{1};  // who changes or commits content, or a pending one's attributes
 
     bool directory() const { return id.isDirectory(); }
     bool anyDeferred() const { return deferred.mode || deferred.uid || deferred.gid || deferred.atime || deferred.mtime; }
@@ -105,6 +106,9 @@ public:
 private:
     NodePtr node_;
 };
+
+// Acquires the lock for a request that removes or replaces the content. A commit that holds it stops waiting for space.
+Task<> acquireToDiscard(NodePtr node);
 
 class Nodes {
 public:

@@ -24,6 +24,7 @@ public:
     // A regular file without holes whose sum nobody wants.
     Direct direct() override;
     void taken(u64 bytes) override;
+    u64 knownData() const override { return sparse_ ? 0 : size_ - std::min(size_, next_); }
     Task<> close();
 
     u64 given() const { return given_bytes_; }

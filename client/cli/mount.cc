@@ -50,7 +50,7 @@ void addMount(Commands& all) {
         return done ? kFine : fail(done.error().detail);
     });
     umount.positional("DIR", u->point, "The mount point");
-    umount.flag("--force", u->force, "Unmount at once, even if programs use it; they get errors");
+    umount.flag("--force", u->force, "Unmount at once, even if programs use it; their open files keep working");
 }
 
 } // namespace skua::cli

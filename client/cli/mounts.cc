@@ -280,14 +280,17 @@ Result<> unmountNow(const std::string& wanted, bool lazily) {
         for (std::size_t i = 0; i < users.size() && i < kShownUsers; i++) who += (who.empty() ? "" : ", ") + users[i];
         if (users.size() > kShownUsers) who += " and " + std::to_string(users.size() - kShownUsers) + " more";
         Error e(Code::Busy);
-        e.detail = fmt::format("{} is in use{}; close these programs, or use `skua umount --force {}`, which gives them errors",
-                               point, who.empty() ? "" : " by " + who, shellQuoted(point));
+        e.detail =
+            fmt::format("{} is in use{}; close these programs, or use `skua umount --force {}`, which leaves their files open",
+                        point, who.empty() ? "" : " by " + who, shellQuoted(point));
         return e;
     }
     if (!keeper) return Ok{};
     if (!keeper->waitGone(name, lazily ? 10'000 : kEndMs))
-        return Error(Code::Busy, fmt::format("{} is unmounted, but its driver still stores changes (pid {}); its log is {}",
-                                             point, keeper->pidOf(name).value_or(0), keeper->logPath(name)));
+        return Error(
+            Code::Busy,
+            fmt::format("{} is unmounted, but its driver still stores changes or serves open files (pid {}); its log is {}",
+                        point, keeper->pidOf(name).value_or(0), keeper->logPath(name)));
     return forgetMount(*keeper, name);
 }
 

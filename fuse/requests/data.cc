@@ -15,7 +15,7 @@ Task<> read(Mount& mount, Request request, NodePtr node, u64 offset, u64 size, i
     const std::shared_ptr<Content> content = node->content;
     Result<> sure = Ok{};
     if (node->locks) sure = co_await checkLocks(mount, node, user);
-    // Before other reads, the kernel asks whether the file has changed.
+    // The kernel does not check for changes before a direct read, so the mount does.
     if (sure && uncached) sure = co_await mount.refresh(node);
     if (!sure) {
         request.fail(sure.error());
@@ -44,10 +44,11 @@ u64 bytesToStore(const Content& content, const Bytes& what) {
     return inside ? std::min(size, content.overlay().bytes() + what.bytes.size()) : size;
 }
 
-Task<Result<>> waitForRoom(Mount& mount, const Request& request, NodePtr node, u64 bytes) {
+Task<Result<>> waitForRoom(Mount& mount, const Request& request, NodePtr node, Bytes what) {
     for (const Monotonic since = mount.clock.now();;) {
-        auto room = co_await mount.room(node, bytes);
-        if (room || request.answered()) co_return room;
+        auto room = co_await mount.room(node, bytesToStore(*node->content, what));
+        if (room) room = co_await mount.allowance.admit(node, what.offset, what.offset + what.bytes.size());
+        if (room.code() != Code::NoSpace || request.answered()) co_return room;
         const bool again = co_await mount.client.spaceWait.pause(since);
         if (!again) co_return room;
     }
@@ -73,8 +74,7 @@ Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
             node->cachedContent = ContentId(); // its page is at the wrong place
         };
         toTheEnd();
-        auto done = co_await waitForRoom(mount, request, node, bytesToStore(*node->content, what));
-        if (done) done = co_await mount.allowance.admit(node, what.offset, what.offset + what.bytes.size());
+        auto done = co_await waitForRoom(mount, request, node, what);
         if (request.answered()) co_return Ok{};
         if (done && request.takesPrivileges()) done = co_await dropPrivileges(mount, node, request.caller());
         if (request.answered()) co_return Ok{};

@@ -109,8 +109,7 @@ Task<Result<>> openNow(Mount& mount, NodePtr node, int flags, pid_t caller, bool
         CO_TRY_OK(co_await checkNames(mount, node, caller));
         const LockUser user{0, caller, true};
         CO_TRY_OK(co_await checkLocks(mount, node, user));
-        auto turn = node->lock.acquire();
-        co_await turn;
+        co_await acquireToDiscard(node);
         Locked locked(node);
         mount.allowance.release(*node, 0);
         content->truncate(0, mount.now());

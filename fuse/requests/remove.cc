@@ -9,11 +9,10 @@ namespace {
 Task<> unlink(Mount& mount, Request request, u64 parent, std::string name) {
     const NodePtr dir = mount.nodes.of(parent);
     if (const NodePtr ours = mount.nodes.pending(dir->id, name)) {
-        auto turn = ours->lock.acquire();
-        co_await turn;
+        co_await acquireToDiscard(ours);
         Locked locked(ours);
-        if (ours->pending) { // else it was committed while we waited
-            mount.drop(ours);
+        if (ours->pending) mount.drop(ours);
+        if (ours->dropped) { // else it was committed while we waited
             request.ok();
             co_return Ok{};
         }

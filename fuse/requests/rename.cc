@@ -37,8 +37,7 @@ Task<Result<>> move(Mount& mount, Names n) {
     if (ours && flags.no_replace) co_return Error(Code::Exists, n.to);
     std::optional<Locked> locked;
     if (ours) {
-        auto turn = ours->lock.acquire();
-        co_await turn;
+        co_await acquireToDiscard(ours);
         locked.emplace(ours);
     }
     const NodePtr moved = mount.nodes.hinted(n.from_dir->id, n.from), known = mount.nodes.hinted(n.to_dir->id, n.to);

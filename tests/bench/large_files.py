@@ -52,8 +52,19 @@ def record_transfer(record, title, rounds, raw):
            ", ".join(f"{name} {median(used[name] for _, used in rounds):.2f}" for name in rounds[0][1]))
 
 
+def fio_rates(folder):
+    """MB/s of overwriting and of reading, with the file size and requests of `skua bench disk`."""
+    def rate(kind, *options):
+        done = run("fio", "--name=fio", f"--directory={folder}", "--size=512M", f"--rw={kind}", "--bs=1M", "--iodepth=8", "--direct=1", "--ioengine=io_uring",
+                   "--iomem_align=2097152", "--output-format=json", *options, env=dict(os.environ, GLIBC_TUNABLES="glibc.malloc.hugetlb=1"))
+        return json.loads(done.stdout)["jobs"][0][kind]["bw_bytes"] / 1e6
+    rate("write", "--end_fsync=1")  # fresh space
+    return {"write": median(rate("write", "--end_fsync=1") for _ in range(3)), "read": rate("read", "--time_based", "--runtime=1")}
+
+
 def bench_large(record, raw_disk, quick):
     mib, raw, found, local, holes = 128 if quick else 1024, [], {}, [], []
+    fio = []
     with Cluster(disks=8, shards=8) as c:
         source, mount = f"{c.scratch}/source", c.mount() if can_mount() else None
         direct = c.another_mount("direct_read_mib=64") if mount else None
@@ -63,6 +74,8 @@ def bench_large(record, raw_disk, quick):
             found.setdefault(title, []).append(transfer(c, mib, *command, mount=mount))
         for i in range(1 if quick else 5):
             raw.append(raw_disk(c.scratch))
+            if shutil.which("fio"):
+                fio.append(fio_rates(c.scratch))
             uncache(source)
             local.append(transfer(c, mib, "dd", f"if={source}", "of=/dev/null", "bs=1M")[0])  # it is cached now; block servers never use that cache
             measure("skua cp into SkuaFS", c.binary(), "cp", source, f"skua:/copied-{i}")
@@ -81,6 +94,9 @@ def bench_large(record, raw_disk, quick):
                 measure("reading on a mount with direct_read_mib, cold", "dd", f"if={direct}/{i}", "of=/dev/null", "bs=1M", mount=direct)
     for title, rounds in found.items():
         record_transfer(record, title, rounds, raw)
+    for kind in ("read", "write") if fio else ():
+        ours, theirs = median(r[f"{kind}_mb_s"] for r in raw), median(r[kind] for r in fio)
+        record(f"skua bench disk / fio: {kind}", ours / theirs, "x", "0.8 to 1.25", 0.8 <= ours / theirs <= 1.25, f"{ours:.0f} MB/s, fio {theirs:.0f}")
     if mount:
         titles = ("skua cp into SkuaFS", "skua cp out of SkuaFS, cold", "writing on the mount with fsync", "reading on the mount, cold")
         copy_in, copy_out, write, read = (median(rate for rate, _ in found[title]) for title in titles)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A metadata server's disk is full: it says so and leads nothing, the others go on; alone it reads and deletes; nothing
 acknowledged is lost, and all comes back by itself."""
-import os, sys, time
+import errno, os, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from checked import check_all, under_load
@@ -127,6 +127,27 @@ def alone_on_a_full_disk_reads_and_deletes_go_on_and_writes_say_enospc():
             assert c.skua("cat", "/d/f").stdout == b"x"
             assert len(c.skua("ls", "/tree").stdout.split()) == files - 3
             assert b"no problems" in c.skua("admin", "fsck").stdout
+
+
+@promise
+def tiny_files_fill_the_metadata_disk_through_a_mount_and_can_be_removed():
+    with Cluster(disks=6, shards=1) as c, SmallDisk(c, "shard-0") as disk:
+        m, data, stored = c.mount(), os.urandom(3000), 0
+        disk.fill(leave=135 << 20)  # the disk is low below 128 MiB
+        try:
+            while stored < 100_000:
+                with open(f"{m}/{stored}", "wb") as f:
+                    f.write(data)
+                stored += 1
+        except OSError as e:
+            assert e.errno == errno.ENOSPC, e
+        print(f"{stored} files fitted")
+        assert 100 < stored < 100_000
+        wait_for(lambda: os.statvfs(m).f_bavail == 0, 10, "full disks in df")
+        assert run("cat", *map(str, range(stored)), cwd=m).stdout == data * stored
+        run("find", m, "-type", "f", "-delete")
+        assert os.listdir(m) == []
+        c.unmount()
 
 
 main()

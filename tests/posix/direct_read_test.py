@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """-o direct_read_mib: large files are read without the page cache."""
-import ctypes, mmap, os, platform, re, sys
+import ctypes, mmap, os, platform, re, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, Skip, main, promise, run, wait_for
@@ -14,6 +14,7 @@ def only_smaller_files_stay_in_the_page_cache():
         raise Skip("it needs Linux 6.6")
     with Cluster() as c:
         m = c.another_mount("direct_read_mib=2")
+        assert b"exclude each other" in c.skua("mount", tempfile.mkdtemp(dir=c.scratch), "-o", "cached,direct_read_mib=2", check=False).stderr
         for size, cached in ((len(BYTES), False), (1 << 20, True)):
             c.skua("put", f"/{size}", input=BYTES[:size])
             assert run("cat", f"{m}/{size}").stdout == BYTES[:size]

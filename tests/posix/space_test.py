@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Quotas, fallocate, and what df says while the disks fill and empty."""
-import concurrent.futures, errno, json, os, sys
+import concurrent.futures, errno, json, os, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, main, promise, run, wait_for
@@ -138,19 +138,48 @@ def the_disks_take_what_df_says_and_give_it_back():
         write(f"{m}/again", int(0.9 * promised))
 
 
+def fill_with_past_versions(c):
+    """Returns a mount, and the MiB of past versions, which take 70 % of the disks."""
+    c.wait_for_level()
+    m = c.mount()
+    mib = int(0.7 * free(m) / MIB)
+    for name in ("a", "b"):
+        write(f"{m}/{name}", mib // 2 * MIB)
+        os.unlink(f"{m}/{name}")
+    return m, mib
+
+
 def replace_nearly_everything(on_the_mount):
     with Cluster(**SMALL_DISKS) as c:
-        c.wait_for_level()
-        m = c.mount()
-        mib = int(0.7 * free(m) / MIB)
-        for name in ("a", "b"):
-            write(f"{m}/{name}", mib // 2 * MIB)
-            os.unlink(f"{m}/{name}")
+        m, mib = fill_with_past_versions(c)
         if on_the_mount:
+            run("fallocate", "-l", "1M", f"{m}/reserved")
             write(f"{m}/new", mib * MIB)
         else:
-            assert b"the disks are full until" in c.skua("put", "/new", input=BYTES * mib, timeout=240).stderr
+            c.skua("put", "/new", input=BYTES * mib, timeout=240)
         assert c.skua("cat", "/new").stdout == BYTES * mib
+
+
+@promise
+def a_copy_that_can_never_fit_leaves_past_versions_alone():
+    with Cluster(**SMALL_DISKS) as c:
+        fill_with_past_versions(c)
+        run("fallocate", "-l", "2G", f"{c.scratch}/huge")
+        assert b"even without past versions" in c.skua("cp", f"{c.scratch}/huge", "skua:/huge", check=False).stderr
+        c.skua("undelete", "/a")
+
+
+@promise
+def the_file_of_a_killed_writer_can_be_removed_while_it_waits_for_space():
+    with Cluster(**SMALL_DISKS) as c:
+        m, _ = fill_with_past_versions(c)
+        with subprocess.Popen(["dd", "if=/dev/zero", f"of={m}/new", "bs=1M", "count=1000"]) as writer:
+            try:
+                wait_for(lambda: run("grep", "-rqs", "--include=mount*", "writers.* wait", c.dir, check=False).returncode == 0, 60, "the wait")
+            finally:
+                writer.kill()
+        run("rm", f"{m}/new", timeout=15)
+        assert os.listdir(m) == []
 
 
 @promise

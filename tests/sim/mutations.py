@@ -151,4 +151,5 @@ def main():
     return 1 if missed or by_unit_tests > MOST_BY_UNIT_TESTS else 0
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())

@@ -128,8 +128,9 @@ A request to a replicated service travels in a GroupRequest, its answer in a Gro
     Rows<backup::Request>::print("Backup and restore",
                                  "`core/data/backup.h`. Every group answers these if the sender has the cluster key.");
     Rows<registry::Request>::print("Registry", "`registry/messages.h`. Tags from 32 on are the leader's own log entries.");
-    Rows<shard::Request>::print(
-        "Shard", "`shard/messages.h`. Tags below 64 are reads; 96 and 97 come from servers only; from 112 on the leader's own.");
+    Rows<shard::Request>::print("Shard",
+                                "`shard/messages.h` and the headers that it includes. Tags below 64 are reads; 96 and 97 come "
+                                "from servers only; from 112 on the leader's own.");
     Rows<shard::StepAction>::print("Actions of a coordinator's step", "The `action` of Step; the reply is the action's.");
     Rows<shard::OutboxMessage>::print("Messages between shards", "The `message` of Deliver.");
     Rows<cdc::Request>::print("Coordinator", "`cdc/messages.h`. Tags from 32 on are the leader's own.");

@@ -72,8 +72,10 @@ TEST_F(Behind, AFollowerThatMissedTooMuchGetsASnapshot) {
     run(kSecond);
     ASSERT_EQ(nodes[leader()].snapshots.size(), 1u);
     step(leader(), SnapshotEnded{member(away)}); // it could not be sent
-    write(200);
-    EXPECT_TRUE(allSpaceIsFree()); // later entries are of no use to it
+    for (int i = 0; i < 20; i++) {
+        write(10);
+        EXPECT_TRUE(allSpaceIsFree()); // later entries are of no use to it
+    }
     EXPECT_FALSE(comeBack());
 }
 

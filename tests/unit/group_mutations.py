@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Breaks raft/group.* in one way after the other and says which test notices: group_test, group_lead_test or
+"""Breaks raft/group.* in one way after the other and says which test notices: group_test, group_lead_test, backlog_test or
 group_world_test (and at which seed). Exit 1 if one goes unnoticed. Minutes; run by hand: python3 tests/unit/group_mutations.py [NAME...]
 A line of the table is (name, file, text, what it becomes); several edits make one mutation. If a text is not found the
 script says so: mend the table. docs/replication.md has the results."""
@@ -41,13 +41,15 @@ MUTATIONS = [
     ("two voters at a time", [(LEAD, "if (differences > 1) return {Code::Invalid, \"one voter at a time\"};", "")]),
     ("a removed entry's members stay", [(LOG, "    while (!configs_.empty() && configs_.back().first > i) configs_.pop_back();\n", "")]),
     ("apply before it is durable", [(GROUP, "const Index limit = std::min(commit_, durable_);", "const Index limit = commit_;"),
-                                    (GROUP, "handedOut_ < std::min(commit_, durable_)", "handedOut_ < commit_")]),
+                                    (HEAD, "handedOut_ < std::min(commit_, durable_)", "handedOut_ < commit_")]),
     ("an idle leader does not tell what is committed", [(HEAD, " && p.committed == commit_ && !p.needsRows;", " && !p.needsRows;")]),
     ("who has no rows never stands", [(HEAD, "(fit() || (waits_ >= kCaretakerWaits && !alone()))", "fit()")]),
     ("a caretaker gives away the rows it has not", [(LEAD, "if (needsRows_) { // a caretaker's", "if (false) { // a caretaker's")]),
     ("who is removed but not yet never stands", [(HEAD, "log_.mayVote(options_.self, commit_)", "members().votes(options_.self)")]),
+    ("keep a backlog for a follower that cannot use it", [(LEAD, "!p.leftBehind && ", "")]),
+    ("search the backlog one entry at a time", [(LEAD, "while (next > oldest() &&", "while (next > log_.base().index &&")]),
 ]
-TESTS = ["group_test", "group_lead_test", "group_world_test"]
+TESTS = ["group_test", "group_lead_test", "backlog_test", "group_world_test"]
 WORLD = ["group_world.cc", "group_world_run.cc"]
 CXX = ["clang++-19", "-std=c++23", "-O1", "-D_FILE_OFFSET_BITS=64"]
 RUNS = os.environ.get("RUNS", "3000")
@@ -68,7 +70,7 @@ def main():
     scratch = tempfile.mkdtemp(prefix="group_mutations.")
     libs = os.path.join(ROOT, "build/release/libcore.a")
     tests = [os.path.join(ROOT, "tests/unit", t + ".cc") for t in TESTS] + [os.path.join(ROOT, "tests/unit", w) for w in WORLD]
-    units = [GROUP, VOTE, LEAD, LOG]
+    units = [GROUP, VOTE, LEAD, LOG, "raft/backlog.cc", "raft/backlog_files.cc"]
     plain = os.path.join(scratch, "plain")
     os.mkdir(plain)
     compile_all(ROOT, tests + [os.path.join(ROOT, u) for u in units], plain)
@@ -115,4 +117,5 @@ def main():
     return 1 if missed else 0
 
 
-sys.exit(main())
+if __name__ == "__main__":
+    sys.exit(main())
