@@ -268,7 +268,7 @@ Monotonic Group::heardByMajority(Monotonic now) const {
         else if (auto at = peers_.find(id); at != peers_.end()) heard[n++] = at->second.acked;
     }
     if (n == 0) return {};
-    std::sort(heard.begin(), heard.begin() + n, std::greater<>());
+    std::nth_element(heard.begin(), heard.begin() + n / 2, heard.begin() + n, std::greater<>());
     return heard[n / 2];
 }
 
