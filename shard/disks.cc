@@ -49,9 +49,10 @@ void Disks::hear(const std::vector<registry::DiskHint>& hints) {
     const u32 least = std::min<u32>(g.blocks(), g.data + 1u);
     const u64 room = roomPerBlock(free, g.blocks(), least) * g.data;
     capacity_ = roomPerBlock(size, g.blocks(), least) * g.data;
-    const u64 full_below = std::max<u64>(capacity_ / (pressure_ == Pressure::kFull ? 10 : 100), 2 * u64{span});
+    exhausted_ = room < std::max<u64>(capacity_ / 100, 2 * u64{span});
+    const bool full = exhausted_ || (pressure_ == Pressure::kFull && room < capacity_ / 10);
     if (room >= capacity_ / 4) pressure_ = Pressure::kNone;
-    else if (heard == expected && room < full_below) pressure_ = Pressure::kFull;
+    else if (heard == expected && full) pressure_ = Pressure::kFull;
     else if (heard == expected && room < capacity_ / 20) pressure_ = Pressure::kVeryShort;
     else pressure_ = Pressure::kShort;
 }

@@ -45,8 +45,9 @@ public:
     // Every few seconds: what the disks of the installed map have reported.
     void hear(const std::vector<registry::DiskHint>& hints);
     Pressure pressure() const { return pressure_; }
-    u64 capacity() const { return capacity_; } // bytes of files
-    u64 reports() const { return reports_; }   // how often hear() was called
+    bool exhausted() const { return exhausted_; } // less than 1 % or two spans are free now
+    u64 capacity() const { return capacity_; }    // bytes of files
+    u64 reports() const { return reports_; }      // how often hear() was called
     // Of this server's own disk.
     void setMetadataTight(bool tight) { tight_ = tight; }
     bool metadataIsTight() const { return tight_; }
@@ -64,7 +65,7 @@ private:
     u64 changes_ = 0, capacity_ = 0, reports_ = 0;
     Policy policy_;
     Pressure pressure_{};
-    bool tight_ = false;
+    bool tight_ = false, exhausted_ = false;
 };
 
 } // namespace skua::shard

@@ -16,6 +16,7 @@ namespace {
 constexpr u32 kExpiriesPerLook = 256, kLooksPerQuestion = 4;
 constexpr u64 kBetweenLooks = 50 * kMillisecond;
 constexpr u64 kBetweenRounds = 15 * kSecond; // by then the disks have erased the blocks, and have reported it
+constexpr u64 kEndedFreedWithin = kShortSafeAge + 2 * kBetweenRounds;
 constexpr u64 kAfterPressure = 5 * kMinute;
 constexpr u64 kSooner = kSafeAge - kShortSafeAge;
 constexpr u64 kSizeElsewhere = 64u << 20; // assumed for a file whose inode is in another shard
@@ -79,10 +80,22 @@ bool retentionEndsSoon(const Reading& r) {
 
 } // namespace
 
+void Reclaim::beginRound(const store::Reader& rows, const Disks& disks, u16 shards, Age now) {
+    nextEnded_ = firstOn(rows, Scale::kAge);
+    nextRound_ = {now.value + kBetweenRounds};
+    reports_ = disks.reports();
+    const u64 of_all = disks.capacity() / 20, last = std::exchange(taken_, 0);
+    bytesLeft_ = std::max(of_all / shards + 1, disks.exhausted() ? std::min(2 * last, of_all) : 0);
+    if (disks.pressure() != Pressure::kFull) fullSince_.reset();
+    else if (!fullSince_) fullSince_ = now;
+    countsOnEnded_ = !fullSince_ || now.value < fullSince_->value + kEndedFreedWithin;
+    if (countsOnEnded_) bytesLeft_ -= std::min(bytesLeft_, ReplacedTotal::get(rows, {}).value_or(ReplacedTotalRow{}).bytes);
+}
+
 void Reclaim::takeEnded(const store::Reader& rows, Age now, FreeSooner& out) {
     // Those that are not a minute old yet will free their space soon, so they count, too.
     for (const ExpiryKey& key : nextKeys(rows, nextEnded_, now.value + kSafeAge)) {
-        if (isPast(key)) bytesLeft_ -= std::min(bytesLeft_, freedBy(rows, key, Age{~0ull}).value_or(0));
+        if (countsOnEnded_ && isPast(key)) bytesLeft_ -= std::min(bytesLeft_, freedBy(rows, key, Age{~0ull}).value_or(0));
         if (key.time <= now.value + kSooner) out.keys.push_back({wire::encode(key)});
     }
 }
@@ -97,6 +110,7 @@ void Reclaim::takeRetained(const store::Reader& rows, Age old_enough_at, FreeSoo
         const std::optional<u64> freed = freedBy(rows, key, old_enough_at);
         if (freed ? *freed == 0 : !takeForeign_) continue;
         tookOwn_ = tookOwn_ || freed;
+        taken_ += freed.value_or(kSizeElsewhere);
         bytesLeft_ -= std::min(bytesLeft_, freed.value_or(kSizeElsewhere));
         out.keys.push_back({wire::encode(key)});
     }
@@ -112,13 +126,7 @@ std::optional<FreeSooner> Reclaim::look(const store::Reader& rows, const Disks& 
     // After a restore no block is erased, so giving up past versions would free nothing.
     if (now >= until_ || now < nextLook_ || raft::Restored::has(rows, {})) return std::nullopt;
     nextLook_ = {now.value + kBetweenLooks};
-    if (!nextEnded_ && now >= nextRound_ && reports_ != disks.reports()) {
-        nextEnded_ = firstOn(rows, Scale::kAge);
-        nextRound_ = {now.value + kBetweenRounds};
-        reports_ = disks.reports();
-        bytesLeft_ = disks.capacity() / 20 / shards + 1;
-        bytesLeft_ -= std::min(bytesLeft_, ReplacedTotal::get(rows, {}).value_or(ReplacedTotalRow{}).bytes);
-    }
+    if (!nextEnded_ && now >= nextRound_ && reports_ != disks.reports()) beginRound(rows, disks, shards, now);
     FreeSooner sooner;
     if (disks.pressure() < Pressure::kVeryShort || (bytesLeft_ > 0 && refersToDeadDisk(rows, disks))) {
         nextRetained_.reset();

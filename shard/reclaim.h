@@ -6,6 +6,8 @@
 //
 // The first of these goes on for five minutes after the pressure has ended, so that all of a purge is freed, not only its start.
 // Retention ends only as far as the rest does not free a twentieth of the capacity; then the disks must report again.
+// Each shard frees its share of that. It doubles the amount while writers take all of it, and after 90 seconds of full disks it
+// no longer counts on the rest, which a database renews as fast as it is freed.
 // Files that a mount holds open stay. The leader chooses; the log entry names the rows, so replicas need no map.
 #pragma once
 
@@ -19,12 +21,16 @@ public:
     std::optional<FreeSooner> look(const store::Reader&, const Disks&, u16 shards, Age now);
 
 private:
+    void beginRound(const store::Reader&, const Disks&, u16 shards, Age now);
     void takeEnded(const store::Reader&, Age now, FreeSooner& out);
     void takeRetained(const store::Reader&, Age old_enough_at, FreeSooner& out);
 
     std::optional<ExpiryKey> nextEnded_, nextRetained_; // where the two searches go on
     Age nextLook_, nextRound_, until_;
-    u64 reports_ = 0, bytesLeft_ = 0;            // bytesLeft_: that this round may still take from retention
+    u64 reports_ = 0, bytesLeft_ = 0; // bytesLeft_: that this round may still take from retention
+    u64 taken_ = 0;                   // from retention, in this round
+    std::optional<Age> fullSince_;
+    bool countsOnEnded_ = true;
     bool tookOwn_ = false, takeForeign_ = false; // files whose inodes are in other shards go last, as their size is unknown
 };
 

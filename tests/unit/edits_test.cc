@@ -3,6 +3,7 @@
 #include "client/ranges.h"
 #include "client/space.h"
 #include "shard/invariants.h"
+#include "shard/reclaim.h"
 #include "tests/unit/client_world.h"
 
 namespace skua::test {
@@ -267,16 +268,17 @@ TEST(Ranges, AgreeWithASetOfBytes) {
 
 class Reclaiming : public Edits {
 protected:
-    // Disks of 1,000 MiB.
-    void wait(u64 ns, u64 free_mib, bool all_up = true) {
+    // Disks of 1,000 units.
+    void wait(u64 ns, u64 free, bool all_up = true) {
         auto hints = w.transport.map.disks;
-        for (registry::DiskHint& hint : hints) hint.free = free_mib * kMiB + 1, hint.used = (1000 - free_mib) * kMiB;
+        for (registry::DiskHint& hint : hints) hint.free = free * unit + 1, hint.used = (1000 - free) * unit;
         hints[0].up = all_up;
         for (std::size_t i = working; i < hints.size(); i++) hints[i].free = 0;
         w.shardDisks->hear(hints);
         w.cluster.advance(ns);
         w.cluster.settle();
     }
+    u64 unit = kMiB;
     std::size_t working = ~0ull; // the other disks refuse blocks
     void markDead(std::size_t disks) {
         auto map = w.client.cluster.map();
@@ -353,6 +355,37 @@ TEST_F(Reclaiming, FullDisksFreeRemovedFilesAfterAMinuteButNotOpenOrSmallOnes) {
     wait(kMinute, 0);
     EXPECT_EQ(count<shard::Garbage>(), 6u);
     EXPECT_EQ(count<shard::PastEntries>(), 1u);
+}
+
+TEST_F(Reclaiming, ConstantEditsDoNotKeepFullDisksFromFreeingPastVersions) {
+    unit = kKiB;
+    begin(kMiB);
+    removeAFile();
+    for (int round = 0; round < 10; round++) {
+        write(0, kMiB); // it replaces more than a round has to free
+        wait(15 * kSecond, 0);
+    }
+    EXPECT_EQ(count<shard::PastEntries>(), 0u);
+}
+
+TEST_F(Reclaiming, AShardFreesMoreThanItsShareOnlyWhileWritersTakeAllOfIt) {
+    unit = 100 * kKiB; // a twentieth of the capacity is 26 MiB, and one of three shards frees 9 of them
+    for (int n = 0; n < 100; n++) removeAFile();
+    shard::Reclaim reclaim;
+    Age now{kHour * 1000};
+    const auto freed = [&](u64 free) {
+        wait(0, free);
+        now.value += 15 * kSecond;
+        std::size_t versions = 0;
+        for (int look = 0; look < 5; look++, now.value += kSecond)
+            if (const auto sooner = reclaim.look(rows(), *w.shardDisks, 3, now)) versions += sooner->keys.size();
+        return versions;
+    };
+    EXPECT_EQ(freed(0), 9u);
+    EXPECT_EQ(freed(0), 18u);
+    EXPECT_EQ(freed(0), 27u);
+    EXPECT_EQ(freed(80), 9u);
+    EXPECT_EQ(freed(150), 0u);
 }
 
 TEST_F(Reclaiming, WritersAreToldThatSpaceComesSoonOnlyIfItDoes) {
