@@ -87,6 +87,8 @@ side_by_side = not args.sanitized and not args.long
 few = max(1, min(4, os.cpu_count() or 1))
 AMONG_THEMSELVES = ["tests/cluster/" + name for name in ("full_disk_test.py", "full_test.py", "hard_mount_test.py")]
 ALONE = ["tests/cluster/" + name for name in ("admission_test.py", "away_test.py", "failover_test.py", "slept_test.py")]
+# They start first, so that none of them runs alone at the end.
+LONGEST = ("space_test.py", "sharing_test.py", "full_test.py")
 # name: (when it runs, how many of its programs at once, seconds each may take, programs)
 suites = {
     "tree": ("first", 2, 600, python("tests/tree/*_test.py")),
@@ -133,7 +135,7 @@ started = time.monotonic()
 if side_by_side:
     run_all(work_of("first"), few)
     computing = [(suite, name, ["nice", "-n", "5", *command], limit_s) for suite, name, command, limit_s in work_of("computes")]
-    waiting = work_of("waits")
+    waiting = sorted(work_of("waits"), key=lambda w: os.path.basename(w[1]) not in LONGEST)
     with concurrent.futures.ThreadPoolExecutor(2) as lanes:
         beside = lanes.submit(run_all, computing, 1)
         run_all([w for w in waiting if w[1] not in ALONE + AMONG_THEMSELVES], few + 1)

@@ -130,19 +130,19 @@ def alone_on_a_full_disk_reads_and_deletes_go_on_and_writes_say_enospc():
 
 
 @promise
-def tiny_files_fill_the_metadata_disk_through_a_mount_and_can_be_removed():
+def tiny_files_on_a_mount_stay_whole_and_removable_when_the_metadata_disk_fills():
     with Cluster(disks=6, shards=1) as c, SmallDisk(c, "shard-0") as disk:
         m, data, stored = c.mount(), os.urandom(3000), 0
-        disk.fill(leave=135 << 20)  # the disk is low below 128 MiB
         try:
-            while stored < 100_000:
+            while stored < 20_000:
                 with open(f"{m}/{stored}", "wb") as f:
                     f.write(data)
                 stored += 1
+                if stored % 500 == 0:  # the files alone would need minutes for this
+                    disk.fill(leave=100 << 20)
         except OSError as e:
             assert e.errno == errno.ENOSPC, e
-        print(f"{stored} files fitted")
-        assert 100 < stored < 100_000
+        assert 500 <= stored < 20_000
         wait_for(lambda: os.statvfs(m).f_bavail == 0, 10, "full disks in df")
         assert run("cat", *map(str, range(stored)), cwd=m).stdout == data * stored
         run("find", m, "-type", "f", "-delete")
