@@ -54,18 +54,25 @@ void Claims::wrote(u64 bytes) {
     written_.back().second += bytes;
 }
 
+u64 Claims::freeOnDisks() {
+    const u64 edition = client_.cluster.edition();
+    if (std::exchange(freeEdition_, edition) != edition) free_ = spaceOnDisks(client_.cluster).free_logical;
+    return free_;
+}
+
+// Blocks are padded, and the last span needs room for a full one while it is written.
+u64 Claims::needed(u64 bytes) const {
+    const u64 claimed = own_ + others_;
+    return claimed + claimed / 32 + geometry::maxSpan(client_.cluster.defaultPolicy()) + bytes;
+}
+
 Task<Result<>> Claims::waitForRoom(u64 bytes) {
     const Monotonic until{client_.clock.now().value + 2 * kReportedWithin};
     for (;;) {
         co_await client_.services.freshenRoom(0);
-        if (std::exchange(freeEdition_, client_.cluster.edition()) != client_.cluster.edition())
-            free_ = spaceOnDisks(client_.cluster).free_logical;
-        // Blocks are padded, and the last span needs room for a full one while it is written.
-        const u64 claimed = own_ + others_,
-                  needed = claimed + claimed / 32 + geometry::maxSpan(client_.cluster.defaultPolicy()) + bytes;
-        if (needed > free_)
+        if (needed(bytes) > freeOnDisks())
             co_return Error(Code::NoSpace, "the disks are full, or fallocate has reserved the rest for other files");
-        if (needed + writtenLately() <= free_ || client_.clock.now() >= until) co_return Ok{};
+        if (needed(bytes) + writtenLately() <= free_ || client_.clock.now() >= until) co_return Ok{};
         Sleep nap(client_.clock, kWritesTogether);
         co_await nap;
     }
@@ -80,6 +87,14 @@ Task<Result<>> Claims::admit(u64 bytes) {
     }
     wrote(bytes);
     co_return Ok{};
+}
+
+Task<bool> Claims::takeSpare(u64 bytes) {
+    co_await freshenOthers();
+    co_await client_.services.freshenRoom(0);
+    if (needed(bytes) + writtenLately() > freeOnDisks()) co_return false;
+    wrote(bytes);
+    co_return true;
 }
 
 Task<Result<>> Claims::tell(u64 bytes, u64 free) {

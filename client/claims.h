@@ -24,8 +24,9 @@ public:
 
     // Before bytes are written that no claim covers. NoSpace: they would take claimed space.
     Task<Result<>> admit(u64 bytes);
-    void wrote(u64 bytes); // that a claim covered
-    Task<u64> total();     // of all clients; asks now
+    Task<bool> takeSpare(u64 bytes); // the same for bytes that need not be written; it does not wait for the disks
+    void wrote(u64 bytes);           // that a claim covered
+    Task<u64> total();               // of all clients; asks now
 
 private:
     Task<> askOthers();
@@ -33,6 +34,8 @@ private:
     Task<Result<>> waitForRoom(u64 bytes);
     Task<Result<>> tell(u64 bytes, u64 free);
     u64 writtenLately();
+    u64 freeOnDisks();
+    u64 needed(u64 bytes) const; // free space, for these bytes and all claims
 
     Client& client_;
     u64 own_ = 0, told_ = 0, others_ = 0;

@@ -14,6 +14,13 @@ namespace {
 constexpr int kTries = 30;                 // against others who edit the same file
 constexpr u64 kOldShardsFor = 2 * kSecond; // then the cluster's level may have risen
 
+// Short spans get the scheme of long ones, unless padding their blocks would cost more than copies do.
+Policy withLeastSpace(Policy policy) {
+    for (std::size_t i = 0; i + 1 < policy.scheme.size(); i++)
+        policy.scheme[i].up_to = std::min(policy.scheme[i].up_to, u64{2} * kPage);
+    return policy;
+}
+
 // Divides an edit into requests that a shard takes: first the new spans from the front, then the truncation from the end.
 class Steps {
 public:
@@ -190,8 +197,12 @@ Task<Result<Attributes>> Editor::writeSpans(FileReader& base, Picture& picture) 
     Ranges ranges;
     ranges.add(0, picture.size());
     if (covered > 0) { CO_TRY(ranges, co_await rangesToWrite(base, plan)); }
+    // A reservation covers neither the neighbouring bytes in `ranges`, nor the extra copies of short spans.
+    bool affordable = true;
+    if (edit_.reserved && plan.cuts) affordable = co_await client_.claims.takeSpare(2 * ranges.bytes());
+    if (!affordable) ranges = plan.changed;
     CO_TRY(id_, co_await client_.metadata.reservations().take(edit_.inode.shard()));
-    SpanQueue queue(client_, id_, base.content(), policy_);
+    SpanQueue queue(client_, id_, base.content(), affordable ? policy_ : withLeastSpace(policy_));
     CO_TRY(auto puts, co_await picture.write(queue, ranges));
     Steps steps(std::move(puts), covered, picture.size(), plan.cuts ? shard::kMostSpansPerEdit : kMaxSpansPerCommit);
     co_return co_await commit(base.attributes(), std::move(steps), plan.cuts);

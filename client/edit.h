@@ -33,6 +33,7 @@ struct Edit {
     std::optional<std::pair<ContentId, Generation>> over;
     // The file as the caller last saw it. Patches then need no read; if it has changed, the edit takes one more try.
     std::optional<Attributes> known;
+    bool reserved = false; // it fills space that fallocate has reserved, and must not need more if there is no more
 };
 // What a commit would make of the file: who hears no outcome (OutcomeUnknown) finds out by it whether it was applied.
 struct Sent {

@@ -73,6 +73,7 @@ Task<Result<>> Allowance::admit(NodePtr node, u64 from, u64 to) {
     const bool in_blocks = std::max(to, node->content->size()) > kMaxInline;
     if (has_promise && (covered == to - from || to <= node->content->size())) mount_.client.claims.wrote(to - from);
     else if (in_blocks) { CO_TRY_OK(co_await mount_.client.claims.admit(to - from - covered)); }
+    if (covered > 0) node->content->usesReservedSpace();
     release(*node, from, to);
     co_return Ok{};
 }

@@ -247,7 +247,7 @@ void Content::zero(u64 offset, u64 length, Wall now) {
 void Content::discard() {
     resetStream();
     overlay_.clear();
-    dirty_ = sized_ = whole_ = false;
+    dirty_ = sized_ = whole_ = reserved_ = false;
     cut_.reset();
     appendFrom_.reset();
     forgetUnheard();
@@ -303,6 +303,7 @@ client::Edit Content::edit(Policy policy) const {
     edit.inode = inode_;
     edit.policy = std::move(policy);
     edit.mtime = mtime_;
+    edit.reserved = reserved_;
     if (unheard()) edit.over = over_;
     if (known_) edit.known = committed_;
     if (cut_ && !whole_) edit.cut = cut_;

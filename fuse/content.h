@@ -55,6 +55,7 @@ public:
     Result<> write(u64 offset, std::span<const u8> bytes, bool append, Wall now);
     void truncate(u64 size, Wall now);
     void zero(u64 offset, u64 length, Wall now);
+    void usesReservedSpace() { reserved_ = true; } // until the next commit
     // Nobody wants the changes.
     void discard();
 
@@ -111,7 +112,7 @@ private:
     std::shared_ptr<client::FileReader> base_;
     Attributes committed_;
     bool known_ = false; // committed_ is
-    bool fresh_, whole_ = false, dirty_ = false, sized_ = false;
+    bool fresh_, whole_ = false, dirty_ = false, sized_ = false, reserved_ = false;
     u64 size_ = 0, kept_ = 0; // bytes of the base that still count
     u64 commits_ = 0;
     std::optional<u64> cut_, appendFrom_;

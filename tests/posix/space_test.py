@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Quotas, fallocate, and what df says while the disks fill and empty."""
-import concurrent.futures, errno, json, os, subprocess, sys
+import concurrent.futures, errno, json, os, random, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, main, promise, run, wait_for
@@ -119,6 +119,28 @@ def fallocate_keeps_its_space_while_others_fill_the_disks():
         wait_for(lambda: b"no space" in c.skua("put", "/by-the-command", input=BYTES * 5, check=False).stderr, 10, "a refusal")
         write(f"{a}/mine", 300 * MIB, "r+b")
         wait_for(lambda: c.status()["space"]["reserved"] == 0, 10, "the end of the reservation")
+
+
+@promise
+def reserved_space_suffices_for_pieces_in_random_order():
+    piece, data = 16 << 10, BYTES * 60
+    with Cluster(**SMALL_DISKS) as c:
+        c.wait_for_level()
+        a = c.mount()
+        before = free(a)
+        run("fallocate", "-l", str(len(data)), f"{a}/mine")
+        run("fallocate", "-l", str(int((before - len(data)) * 0.96) - 20 * MIB), f"{a}/rest")
+        offsets = random.Random(1).sample(range(0, len(data), piece), len(data) // piece)
+        with open(f"{a}/mine", "r+b", 0) as f:
+            for n, at in enumerate(offsets):
+                os.pwrite(f.fileno(), data[at:at + piece], at)
+                if n in (600, 1200, 3000):
+                    os.fsync(f.fileno())
+        assert c.skua("cat", "/mine").stdout == data
+        assert c.status()["space"]["replaced"] == 0
+        os.unlink(f"{a}/rest")
+        wait_for(lambda: len(data) <= before - free(a) < 1.2 * len(data), 15, "the size of the file in df")
+        c.skua("admin", "fsck")
 
 
 @promise
