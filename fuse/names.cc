@@ -29,28 +29,28 @@ Task<Result<>> checkAll(Mount& mount, NodePtr node, std::vector<Name> names) {
 
 bool oursAlone(const Node& node) { return node.pending || node.dropped; }
 
-Task<Result<>> checkOnce(Mount& mount, NodePtr node, pid_t caller, Repeats& repeats) {
+Task<Result<>> checkOnce(Mount& mount, NodePtr node, pid_t caller, Repeats& repeats, std::string target) {
     if (oursAlone(*node)) co_return Ok{};
     Result<> named = stale(*node);
     if (auto names = mount.nodes.usableNames(*node)) named = co_await checkAll(mount, node, std::move(*names));
-    const bool repeated = repeats.take(caller);
+    const bool repeated = repeats.take(caller, target);
     if (named.code() != Code::Stale) co_return named;
     if (repeated) co_return Ok{};
-    repeats.refused(caller);
+    repeats.refused(caller, std::move(target));
     co_return named;
 }
 
 } // namespace
 
-void Repeats::refused(pid_t caller) {
+void Repeats::refused(pid_t caller, std::string target) {
     const u64 now = clock_.now().value;
     if (until_.size() >= kMostRepeats) std::erase_if(until_, [&](const auto& one) { return one.second <= now; });
     if (until_.size() >= kMostRepeats) until_.clear();
-    until_[caller] = now + kRepeatsWithin;
+    until_[{caller, std::move(target)}] = now + kRepeatsWithin;
 }
 
-bool Repeats::take(pid_t caller) {
-    const auto found = until_.find(caller);
+bool Repeats::take(pid_t caller, const std::string& target) {
+    const auto found = until_.find({caller, target});
     if (found == until_.end()) return false;
     const bool in_time = clock_.now().value < found->second;
     until_.erase(found);
@@ -58,11 +58,11 @@ bool Repeats::take(pid_t caller) {
 }
 
 Task<Result<>> checkNames(Mount& mount, NodePtr node, pid_t caller) {
-    return checkOnce(mount, std::move(node), caller, mount.repeats);
+    return checkOnce(mount, std::move(node), caller, mount.repeats, {});
 }
 
-Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller) {
-    return checkOnce(mount, std::move(node), caller, mount.linkRepeats);
+Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller, std::string new_name) {
+    return checkOnce(mount, std::move(node), caller, mount.linkRepeats, std::move(new_name));
 }
 
 Task<Result<>> checkNamesUnlessOpen(Mount& mount, NodePtr node, pid_t caller) {

@@ -19,18 +19,19 @@ class Mount;
 class Repeats {
 public:
     explicit Repeats(Clock& clock) : clock_(clock) {}
-    void refused(pid_t caller);
-    bool take(pid_t caller); // this is the repeated one
+    // A refusal whose repetition never arrives must not count for a request with another `target`.
+    void refused(pid_t caller, std::string target = {});
+    bool take(pid_t caller, const std::string& target = {}); // this is the repeated one
 
 private:
     Clock& clock_;
-    std::map<pid_t, u64> until_;
+    std::map<std::pair<pid_t, std::string>, u64> until_;
 };
 
 // For a change by path. Stale: the kernel shall look again.
 Task<Result<>> checkNames(Mount& mount, NodePtr node, pid_t caller);
 // The same for link(). Before the kernel repeats it, it looks up the new name and finds nothing, which ends other repeats.
-Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller);
+Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller, std::string new_name);
 // For changes that look alike by path and by descriptor (chmod and fchmod), of which the kernel repeats only the former: a
 // process that has the file open means that file.
 Task<Result<>> checkNamesUnlessOpen(Mount& mount, NodePtr node, pid_t caller);

@@ -82,7 +82,7 @@ Task<> link(Mount& mount, Request request, NodePtr node, u64 parent, std::string
         request.fail(ENOENT);
         co_return Ok{};
     }
-    auto named = co_await checkNamesToLink(mount, node, request.pid());
+    auto named = co_await checkNamesToLink(mount, node, request.pid(), name);
     if (!named) {
         request.fail(named.error());
         co_return Ok{};

@@ -116,6 +116,15 @@ def nothing_is_written_into_a_file_whose_name_was_taken_elsewhere():
 
 
 @promise
+def a_failed_link_does_not_let_the_next_one_use_an_old_name():
+    a, b = two()
+    for n in range(300):  # the notice of the rename often comes first
+        write(f"{a}/linked-{n}", b"old")
+        os.rename(f"{b}/linked-{n}", f"{b}/linked-{n}.bak")
+        assert answer(os.link, f"{a}/linked-{n}", f"{a}/linked-{n}.link") == "ENOENT", n
+
+
+@promise
 def a_counter_that_two_mounts_replace_in_turn_loses_nothing():
     a, b = two()
     write(f"{a}/counter", b"0")
