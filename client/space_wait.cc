@@ -11,6 +11,8 @@ namespace skua::client {
 
 namespace {
 constexpr u64 kWorthFreeing = 1u << 20;
+// A database that fills the disks replaces a few blocks on its way. Waiting for those would only delay ENOSPC by minutes.
+constexpr u64 kReplacedWorthFreeing = 32u << 20;
 constexpr u64 kWorthACheck = 64u << 20;
 constexpr u64 kLookForRoom = 500 * kMillisecond;
 constexpr u64 kOutlookLasts = kSecond, kOutlookWithin = 5 * kSecond;
@@ -47,11 +49,14 @@ Task<> SpaceWait::askShards() {
     askAgain_ = {now.value + kOutlookLasts};
     if (usage) {
         SpaceOutlook outlook;
+        // A single moved block can occupy space that fallocate() has promised.
+        const bool worth_it = waiting.replaced_bytes >= kReplacedWorthFreeing || client_.claims.active();
+        const u64 replaced = worth_it ? waiting.replaced_bytes : 0;
         // Below level 5, shards name no time, and free nothing early.
-        outlook.bytes = waiting.replaced_bytes + (waiting.past_in_ns ? usage->past_bytes : 0);
+        outlook.bytes = replaced + (waiting.past_in_ns ? usage->past_bytes : 0);
         outlook.garbage_blocks = usage->garbage_blocks;
-        outlook.soon = (waiting.past_in_ns && *waiting.past_in_ns <= kMinute) ||
-                       (waiting.replaced_bytes > 0 && waiting.replaced_for_ns <= kMinute);
+        outlook.soon =
+            (waiting.past_in_ns && *waiting.past_in_ns <= kMinute) || (replaced > 0 && waiting.replaced_for_ns <= kMinute);
         outlook.disks_up = spaceOnDisks(client_.cluster).disks_up;
         patience_.hear(now, outlook);
     }

@@ -269,18 +269,17 @@ def silent_disks_are_given_up_after_ten_seconds():
         wait_for(lambda: c.skua("cat", "/f", check=False).stdout == BYTES * 4, 30, "the bytes")
 
 
-@promise
-def a_database_on_full_disks_hears_that_it_is_full():
+def grow_a_database_until_it_is_full(fill_disks):
     with Cluster(disks=6, shards=2, options=SMALL) as c:
         m = c.mount()
         db = sqlite3.connect(f"{m}/base.db", timeout=5)
         db.execute("create table t (a integer primary key, b blob)")
         db.execute("insert into t (b) values (?)", (b"first",))
         db.commit()
-        fill(m)
+        fill_disks(c, m)
         started = time.monotonic()
         try:
-            for i in range(400):
+            for rows in range(400):
                 db.execute("insert into t (b) values (?)", (BYTES[:MIB],))
                 db.commit()
             raise AssertionError("400 MiB more were taken")
@@ -290,6 +289,20 @@ def a_database_on_full_disks_hears_that_it_is_full():
         db.rollback()
         assert db.execute("select b from t where a = 1").fetchone() == (b"first",)
         db.close()
+        return rows
+
+
+@promise
+def a_database_on_full_disks_hears_that_it_is_full():
+    grow_a_database_until_it_is_full(lambda c, m: fill(m))
+
+
+@promise
+def a_database_that_takes_the_last_space_does_not_wait_for_the_few_blocks_it_has_replaced():
+    def leave_16_mib(c, m):
+        c.wait_for_level()
+        assert store(f"{m}/most", BYTES * 26)[0] == 0
+    assert grow_a_database_until_it_is_full(leave_16_mib) >= 3
 
 
 @promise
