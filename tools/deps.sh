@@ -4,7 +4,7 @@
 set -eu
 packages="make git pkg-config python3 clang-19 lld-19 clang-format-19 clang-tidy-19 libclang-rt-19-dev llvm-19 librocksdb-dev liburing-dev
 libfuse3-dev fuse3 libisal-dev libssl-dev libxxhash-dev nlohmann-json3-dev libspdlog-dev libfmt-dev libcli11-dev libgtest-dev
-libbenchmark-dev librapidcheck-dev libjemalloc-dev libcpp-httplib-dev ccache spin sqlite3 rsync attr acl psmisc zstd
+libbenchmark-dev librapidcheck-dev libjemalloc-dev libcpp-httplib-dev ccache spin fio sqlite3 rsync attr acl psmisc zstd
 dpkg-dev mmdebstrap systemd-container mypy python3-pip"
 stamp="build/.deps-ok"
 here=$(cksum < "$0")

@@ -8,6 +8,7 @@
 #include <algorithm>
 #include "core/net/lend.h"
 #include "core/net/shared_payloads.h"
+#include "core/net/shared_requests.h"
 
 namespace skua::net {
 
@@ -16,6 +17,7 @@ constexpr std::size_t kStagedBody = 4096;    // larger bodies are not copied tog
 constexpr std::size_t kVectorsPerCall = 512; // of IOV_MAX
 constexpr std::size_t kKeepStaged = 256u << 10;
 constexpr std::size_t kCopiedPayload = 64u << 10; // lending so few bytes is not worth its system calls
+constexpr const char* kNotAgreed = "a frame refers to shared memory that was not agreed on";
 constexpr u8 kZeros[kFrameAlign] = {};
 } // namespace
 
@@ -75,6 +77,7 @@ Task<Error> Connection::run() {
     }
     filling_.clear();
     shared_.reset();
+    requests_.reset();
     setQueued(0);
     if (soon_) ring_.removeGuest(*this);
     soon_ = false;
@@ -84,14 +87,29 @@ Task<Error> Connection::run() {
     co_return why_;
 }
 
+Result<Buffer> Connection::sharedPartOfRequest(const FrameHeader& header) {
+    if (header.offer.token != 0 && !std::exchange(requestsOffered_, true) && isLoopback(fd_)) {
+        requests_ = SharedRequests::attach(header.offer);
+        if (requests_) nextFlags_ = kFlagAttached;
+    }
+    if (header.shared.length == 0) return Buffer();
+    if (!requests_) return Error(Code::Corrupt, kNotAgreed);
+    return requests_->receive(header.shared);
+}
+
+Result<Buffer> Connection::sharedPartOfReply(const FrameHeader& header) {
+    if (header.flags & kFlagAttached) requestsAttached_ = requestsOffered_;
+    if (header.offer.token != 0 && !std::exchange(triedSharing_, true) && isLoopback(fd_))
+        shared_ = SharedPayloads::attach(header.offer);
+    if (header.shared.length == 0) return Buffer();
+    if (!shared_) return Error(Code::Corrupt, kNotAgreed);
+    return shared_->receive(header.shared);
+}
+
 Result<> Connection::received(const FrameHeader& header, Message&& message) {
     if (!open_) return Ok{}; // closed by what came before it in the same bytes
-    if (!all_ && header.offer.token != 0 && !std::exchange(triedSharing_, true) && isLoopback(fd_))
-        shared_ = SharedPayloads::attach(header.offer);
-    if (header.shared.length != 0) {
-        if (all_ || !shared_) return Error(Code::Corrupt, "a frame refers to shared memory that was not agreed on");
-        TRY(message.payload, shared_->receive(header.shared));
-    }
+    TRY(Buffer shared, all_ ? sharedPartOfRequest(header) : sharedPartOfReply(header));
+    if (!shared.empty()) message.payload = std::move(shared);
     return listener_.received(*this, header, std::move(message));
 }
 
@@ -146,10 +164,19 @@ Buffer Connection::replyBuffer(std::size_t size) {
     return shared_ ? shared_->take(size) : Buffer();
 }
 
+SharedPayload Connection::shareRequest(const Buffer& payload) {
+    const SharedPayload found = requests_ && payload.size() > kCopiedPayload ? requests_->find(payload) : SharedPayload{};
+    if (found.length != 0 && !std::exchange(requestsOffered_, true)) offer_ = requests_->offer();
+    return requestsAttached_ ? found : SharedPayload{};
+}
+
 u64 Connection::send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer payload) {
     if (!open_) return 0;
     CHECK(body.size() <= kMaxBody && payload.size() <= kMaxPayload);
-    const SharedPayload shared = shared_ ? shared_->handOver(payload) : SharedPayload{};
+    SharedPayload shared;
+    if (all_ && shared_) shared = shared_->handOver(payload);
+    if (!all_ && call != kNoCall) shared = shareRequest(payload);
+    flags |= std::exchange(nextFlags_, 0);
     if (shared.length != 0) payload = Buffer();
     u8 header[kFrameHeader];
     writeHeader({kind, flags, call, static_cast<u32>(body.size()), static_cast<u32>(payload.size()), bodySum(body),

@@ -23,6 +23,7 @@ inline constexpr std::size_t kMostUnsentBytes = 4 * kMaxQueuedBytes;
 inline constexpr std::size_t kMaxHeldBytes = 64u << 20; // of requests not yet answered
 
 class SharedPayloads;
+class SharedRequests;
 
 class Connection final : public std::enable_shared_from_this<Connection>, FrameSink, Completion, Guest {
 public:
@@ -51,6 +52,8 @@ public:
     u64 send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer payload);
     // A buffer for the payload of a reply, which send() need not copy (shared_payloads.h). If it is empty, use any other.
     Buffer replyBuffer(std::size_t size);
+    // The payloads of requests that are in this memory need not go through the socket (shared_requests.h).
+    void shareRequests(std::shared_ptr<SharedRequests> memory) { requests_ = std::move(memory); }
     bool started(u64 ticket) const { return ticket != 0 && ticket <= startedBatch_; }
     std::size_t queuedBytes() const { return queued_; }
     bool full() const { return queued_ > kMaxQueuedBytes; }
@@ -92,6 +95,9 @@ private:
     void prepare() override;            // hands the filled batch to the kernel
     void complete(int result) override; // of a sendmsg
     void sendRest();
+    Result<Buffer> sharedPartOfRequest(const FrameHeader& header);
+    Result<Buffer> sharedPartOfReply(const FrameHeader& header);
+    SharedPayload shareRequest(const Buffer& payload);
     void setQueued(std::size_t bytes);
     bool paused() const override {
         return open_ && (outstanding_ >= kMaxOutstanding || held_ >= kMaxHeldBytes || full() || (all_ && all_->tooMuch(queued_)));
@@ -109,7 +115,10 @@ private:
 
     std::shared_ptr<SharedPayloads> shared_;
     bool triedSharing_ = false;
-    MemoryOffer offer_; // for the next reply
+    std::shared_ptr<SharedRequests> requests_;
+    bool requestsOffered_ = false, requestsAttached_ = false;
+    MemoryOffer offer_; // for the next frame
+    u8 nextFlags_ = 0;  // likewise
 
     Batch filling_, leaving_;
     u64 fillingBatch_ = 1, startedBatch_ = 0;

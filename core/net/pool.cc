@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "core/net/channel.h"
+#include "core/net/shared_requests.h"
 
 namespace skua::net {
 
@@ -49,6 +50,8 @@ Task<Result<Message>> Pool::call(Address to, Message request, u64 limit_ns) {
     Channel::Waiting answer(*channel, std::move(request), limit_ns);
     co_return co_await answer;
 }
+
+Buffer Pool::sharedBuffer(std::size_t size) { return shared_ ? shared_->take(size) : Buffer(); }
 
 bool Pool::post(const Address& to, Message&& message) {
     if (stopping_ || message.body.size() > kMaxBody || message.payload.size() > kMaxPayload) return false;

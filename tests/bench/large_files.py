@@ -63,33 +63,44 @@ def fio_rates(folder):
 
 
 def bench_large(record, raw_disk, quick):
-    mib, raw, found, local, holes = 128 if quick else 1024, [], {}, [], []
-    fio = []
-    with Cluster(disks=8, shards=8) as c:
+    mib, raw, found, others, fio = 128 if quick else 1024, [], {}, {}, []
+    with Cluster(disks=8, shards=8) as c, passed_through(c.scratch) if can_mount() else contextlib.nullcontext() as through:
         source, mount = f"{c.scratch}/source", c.mount() if can_mount() else None
         direct = c.another_mount("direct_read_mib=64") if mount else None
+        if mount:
+            write_file(f"{c.scratch}/below/file", mib)
+            run("truncate", f"--size={mib}M", f"{mount}/hole")
         write_file(source, mib)
 
         def measure(title, *command, mount=None):
             found.setdefault(title, []).append(transfer(c, mib, *command, mount=mount))
+
+        def compare(what, path):
+            uncache(path)
+            others.setdefault(what, []).append(transfer(c, mib, "dd", f"if={path}", "of=/dev/null", "bs=1M")[0])
         for i in range(1 if quick else 5):
             raw.append(raw_disk(c.scratch))
             if shutil.which("fio"):
                 fio.append(fio_rates(c.scratch))
-            uncache(source)
-            local.append(transfer(c, mib, "dd", f"if={source}", "of=/dev/null", "bs=1M")[0])  # it is cached now; block servers never use that cache
+            run("dd", f"if={source}", "of=/dev/null", "bs=1M")  # it is cached now; block servers never use that cache
             measure("skua cp into SkuaFS", c.binary(), "cp", source, f"skua:/copied-{i}")
             measure("skua cp out of SkuaFS, cold", c.binary(), "cp", f"skua:/copied-{i}", "/dev/null")
             if run(*OWN_PROC, "true", check=False).returncode == 0:
+                measure("skua cp into SkuaFS through sockets", *OWN_PROC, c.binary(), "cp", source, f"skua:/sent-{i}")
                 measure("skua cp out of SkuaFS through sockets, cold", *OWN_PROC, c.binary(), "cp", f"skua:/copied-{i}", "/dev/null")
             if mount:
                 measure("writing on the mount with fsync", "dd", f"if={source}", f"of={mount}/{i}", "bs=1M", "conv=fsync")
                 uncache(f"{mount}/{i}")
                 measure("reading on the mount, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M")
-                run("truncate", f"--size={mib}M", f"{mount}/hole")
+                # A virtual machine may give free memory back to its host. The comparisons need new memory, too.
+                compare("a hole on the mount", f"{mount}/hole")
+                compare("a local file", f"{c.scratch}/below/file")
+                uncache(f"{c.scratch}/below/file")
+                compare("the pass-through", f"{through}/file")
+                for path in (f"{mount}/{i}", f"{mount}/hole", f"{through}/file", f"{c.scratch}/below/file"):
+                    uncache(path)
+                measure("reading on the mount into memory that was just freed, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M")
                 uncache(f"{mount}/{i}")
-                holes.append(transfer(c, mib, "dd", f"if={mount}/hole", "of=/dev/null", "bs=1M")[0])
-                uncache(f"{mount}/hole")
                 measure("reading on the mount with O_DIRECT, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M", "iflag=direct")
                 measure("reading on a mount with direct_read_mib, cold", "dd", f"if={direct}/{i}", "of=/dev/null", "bs=1M", mount=direct)
     for title, rounds in found.items():
@@ -102,7 +113,7 @@ def bench_large(record, raw_disk, quick):
         copy_in, copy_out, write, read = (median(rate for rate, _ in found[title]) for title in titles)
         record("writing on the mount / skua cp into SkuaFS", write / copy_in, "x", ">= 0.7", write >= 0.7 * copy_in)
         record("reading on the mount, cold / skua cp out of SkuaFS", read / copy_out, "x", ">= 0.7", read >= 0.7 * copy_out,
-               f"the same dd reads a local file at {median(local):.0f} MB/s, and a hole on the mount at {median(holes):.0f}")
+               "the same dd reads " + ", ".join(f"{what} at {median(rates):.0f} MB/s" for what, rates in others.items()))
 
 
 def random_reads(path, mib, threads):

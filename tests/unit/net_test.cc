@@ -289,11 +289,12 @@ std::string frame(FrameHeader h, std::string_view body) {
 
 TEST_F(Net, ClosesAConnectionThatLosesItsPlace) {
     FrameHeader good{.kind = Kind::kBlocks, .call = 1, .body = 4};
-    FrameHeader reply = good, large_body = good, large_payload = good, short_body = good;
+    FrameHeader reply = good, large_body = good, large_payload = good, short_body = good, not_offered = good;
     reply.flags = kFlagReply;
     large_body.body = kMaxBody + 1;
     large_payload.payload = kMaxPayload + 1;
     short_body.body = 3;
+    not_offered.shared.length = 4096;
     std::string flipped = frame(good, "body"), truncated = frame(good, "body"), bad_sum = frame(good, "body");
     flipped[9] ^= 1;
     truncated.resize(70);
@@ -306,6 +307,7 @@ TEST_F(Net, ClosesAConnectionThatLosesItsPlace) {
                                frame(large_body, "body"),
                                frame(large_payload, "body"),
                                frame(short_body, "body"),
+                               frame(not_offered, "body"),
                                "short"};
     for (const auto& bytes : all) {
         bool ended = false;
