@@ -50,8 +50,8 @@ Task<> SpaceWait::askShards() {
     if (usage) {
         SpaceOutlook outlook;
         // A single moved block can occupy space that fallocate() has promised.
-        const bool worth_it = waiting.replaced_bytes >= kReplacedWorthFreeing || client_.claims.active();
-        const u64 replaced = worth_it ? waiting.replaced_bytes : 0;
+        const bool reserved = client_.claims.active() || (reservedDataWaits && reservedDataWaits());
+        const u64 replaced = reserved || waiting.replaced_bytes >= kReplacedWorthFreeing ? waiting.replaced_bytes : 0;
         // Below level 5, shards name no time, and free nothing early.
         outlook.bytes = replaced + (waiting.past_in_ns ? usage->past_bytes : 0);
         outlook.garbage_blocks = usage->garbage_blocks;

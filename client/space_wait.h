@@ -59,6 +59,7 @@ public:
 
     std::function<void(const std::string&)> tell; // shows the reason to the user; null: it is logged
     std::function<bool(ContentId)> unwanted;      // spans of such a content do not wait; may be null
+    std::function<bool()> reservedDataWaits;      // data in space from fallocate() is not committed yet; may be null
 
 private:
     Task<> askShards();

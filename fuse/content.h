@@ -56,6 +56,7 @@ public:
     void truncate(u64 size, Wall now);
     void zero(u64 offset, u64 length, Wall now);
     void usesReservedSpace() { reserved_ = true; } // until the next commit
+    bool inReservedSpace() const { return reserved_; }
     // Nobody wants the changes.
     void discard();
 

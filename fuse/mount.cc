@@ -34,11 +34,18 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
             return stream && stream->content() == content;
         });
     };
+    client.spaceWait.reservedDataWaits = [this] {
+        return std::ranges::any_of(withContent_, [](const auto& one) {
+            const NodePtr node = one.second.lock();
+            return node && node->content && node->content->inReservedSpace();
+        });
+    };
 }
 
 Mount::~Mount() {
     client.metadata.locks().setTold({});
     client.spaceWait.unwanted = {};
+    client.spaceWait.reservedDataWaits = {};
 }
 
 void Mount::startBackground() {

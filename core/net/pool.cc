@@ -44,8 +44,8 @@ Task<Result<Message>> Pool::call(Address to, Message request, u64 limit_ns) {
             limit_ns = spent < limit_ns ? limit_ns - spent : 1;
         }
     }
-    // A local server reads the payload from our memory (lend.h). If it does so only after the call has failed, the bytes may have
-    // changed; it then refuses them, because they do not match their page sums.
+    // A local server reads the payload from our memory. After a failed call, the bytes may have changed. The server refuses lent
+    // pages then (lend.h), because they do not match their sums; shared_requests.h says what happens to shared ones.
     const Buffer lent = request.payload;
     Channel::Waiting answer(*channel, std::move(request), limit_ns);
     co_return co_await answer;

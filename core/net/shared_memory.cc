@@ -19,14 +19,19 @@ constexpr int kAdviseCollapse = 25; // MADV_COLLAPSE of Linux 6.1, which glibc 2
 std::string memoryName(std::string_view purpose, u64 token) { return fmt::format("skua-{}-{:016x}", purpose, token); }
 
 // Behind a tunnel or in a container, the offered numbers mean some other file. O_PATH finds that out without opening the file.
-int openOffered(std::string_view purpose, const MemoryOffer& offer, int flags) {
+// None of these calls waits for a file system, a lease or the writer of a pipe.
+int openOffered(std::string_view purpose, const MemoryOffer& offer, SharedMemory::Access access) {
     const int found = ::open(fmt::format("/proc/{}/fd/{}", offer.process, offer.fd).c_str(), O_PATH | O_CLOEXEC);
     if (found < 0) return -1;
     const std::string link = fmt::format("/proc/self/fd/{}", found);
+    const bool writes = access == SharedMemory::Access::kReadWrite;
     std::error_code ignored;
+    struct statx file{};
     const bool right =
-        std::filesystem::read_symlink(link, ignored) == fmt::format("/memfd:{} (deleted)", memoryName(purpose, offer.token));
-    const int fd = right ? ::open(link.c_str(), flags | O_CLOEXEC) : -1;
+        std::filesystem::read_symlink(link, ignored) == fmt::format("/memfd:{} (deleted)", memoryName(purpose, offer.token)) &&
+        ::statx(found, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_UID, &file) == 0 && S_ISREG(file.stx_mode) &&
+        (writes || file.stx_uid == ::geteuid());
+    const int fd = right ? ::open(link.c_str(), (writes ? O_RDWR : O_RDONLY) | O_NONBLOCK | O_CLOEXEC) : -1;
     ::close(found);
     return fd;
 }
@@ -54,7 +59,7 @@ bool SharedMemory::map(Access access) {
     if (at == MAP_FAILED) return false;
     reserved_ = at;
     data_ = static_cast<u8*>(std::align(kHugePage, size_, at, room));
-    const int protection = access == Access::kWrite ? PROT_READ | PROT_WRITE : PROT_READ;
+    const int protection = access == Access::kReadWrite ? PROT_READ | PROT_WRITE : PROT_READ;
     return ::mmap(data_, size_, protection, MAP_SHARED | MAP_FIXED, fd_, 0) != MAP_FAILED;
 }
 
@@ -64,17 +69,14 @@ bool SharedMemory::make() {
     fd_ = ::memfd_create(memoryName(purpose_, token).c_str(), MFD_CLOEXEC | MFD_ALLOW_SEALING);
     if (fd_ < 0 || ::ftruncate(fd_, static_cast<off_t>(size_)) != 0 || ::fcntl(fd_, F_ADD_SEALS, kSeals) != 0) return false;
     offer_ = {token, static_cast<u32>(::getpid()), static_cast<u32>(fd_)};
-    owner_ = ::geteuid();
-    return map(Access::kWrite);
+    return map(Access::kReadWrite);
 }
 
 bool SharedMemory::attach(const MemoryOffer& offer, Access access) {
-    fd_ = openOffered(purpose_, offer, access == Access::kWrite ? O_RDWR : O_RDONLY);
+    fd_ = openOffered(purpose_, offer, access);
     const int seals = fd_ < 0 ? -1 : ::fcntl(fd_, F_GET_SEALS);
-    struct stat file{};
-    const bool mapped = seals >= 0 && (seals & kSeals) == kSeals && ::fstat(fd_, &file) == 0 &&
-                        std::cmp_equal(file.st_size, size_) && map(access);
-    owner_ = file.st_uid;
+    const bool mapped =
+        seals >= 0 && (seals & kSeals) == kSeals && std::cmp_equal(::lseek(fd_, 0, SEEK_END), size_) && map(access);
     withdrawOffer();
     return mapped;
 }

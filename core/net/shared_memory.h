@@ -4,7 +4,6 @@
 // process can make another one touch missing memory. It stays valid after its maker has ended. Thread-safety: none.
 #pragma once
 
-#include <sys/types.h>
 #include <string_view>
 #include "core/net/frame.h"
 
@@ -13,7 +12,10 @@ namespace skua::net {
 class SharedMemory {
 public:
     static constexpr std::size_t kHugePage = 2u << 20;
-    enum class Access : u8 { kRead, kWrite };
+    enum class Access : u8 {
+        kReadWrite,
+        kReadOwnUser, // only memory of this process's own user
+    };
 
     // `purpose` is a literal. Both sides must give the same purpose and size.
     SharedMemory(std::string_view purpose, std::size_t size) : purpose_(purpose), size_(size) {}
@@ -26,7 +28,6 @@ public:
 
     u8* data() const { return data_; } // aligned to huge pages
     const MemoryOffer& offer() const { return offer_; }
-    uid_t owner() const { return owner_; }
     // Allocates the huge page at this offset. Returns false if there is no memory.
     bool allocate(std::size_t offset);
     // No further process can attach.
@@ -41,7 +42,6 @@ private:
     void* reserved_ = nullptr; // contains data_
     u8* data_ = nullptr;
     MemoryOffer offer_;
-    uid_t owner_ = 0;
 };
 
 } // namespace skua::net

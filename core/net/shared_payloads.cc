@@ -57,7 +57,7 @@ SharedPayload SharedPayloads::handOver(const Buffer& payload) {
 
 std::shared_ptr<SharedPayloads> SharedPayloads::attach(const MemoryOffer& offer) {
     auto found = std::make_shared<SharedPayloads>();
-    if (!found->memory_.attach(offer, SharedMemory::Access::kWrite)) return nullptr;
+    if (!found->memory_.attach(offer, SharedMemory::Access::kReadWrite)) return nullptr;
     found->control().attached = 1;
     return found;
 }

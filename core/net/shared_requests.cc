@@ -1,7 +1,5 @@
 #include "core/net/shared_requests.h"
 
-#include <unistd.h>
-
 namespace skua::net {
 
 bool SharedRequests::addBuffer() {
@@ -31,8 +29,7 @@ SharedPayload SharedRequests::find(const Buffer& payload) const {
 
 std::shared_ptr<SharedRequests> SharedRequests::attach(const MemoryOffer& offer) {
     auto found = std::make_shared<SharedRequests>();
-    const bool usable = found->memory_.attach(offer, SharedMemory::Access::kRead) && found->memory_.owner() == ::geteuid();
-    return usable ? found : nullptr;
+    return found->memory_.attach(offer, SharedMemory::Access::kReadOwnUser) ? found : nullptr;
 }
 
 Result<Buffer> SharedRequests::receive(SharedPayload payload) {

@@ -7,6 +7,7 @@
 //
 // A server may use a payload after it has answered that request. The writer of a block therefore keeps the bytes unchanged until
 // it has the receipt. If it gives up earlier, the block may get other bytes, but no file refers to a block without a receipt.
+// The sweep erases it; until then, a scrub can count it as damaged.
 //
 // Buffers stay valid after the connection or the other side has ended. Thread-safety: none, except for releasing buffers.
 #pragma once

@@ -204,10 +204,26 @@ def the_file_of_a_killed_writer_can_be_removed_while_it_waits_for_space():
         assert os.listdir(m) == []
 
 
+def commit_reserved_bytes_whose_space_replaced_blocks_have_taken():
+    with Cluster(**SMALL_DISKS) as c:
+        c.wait_for_level()
+        m = c.mount()
+        with open(f"{m}/mine", "wb", 0) as f:
+            os.posix_fallocate(f.fileno(), 0, 70 * MIB)
+            os.fsync(f.fileno())
+            fill(f"{m}/others", 20 * MIB, MIB)
+            for at, mib in ((0, 21), (0, 21), (21, 49)):
+                assert os.pwrite(f.fileno(), BYTES * mib, at * MIB) == mib * MIB
+                os.fsync(f.fileno())
+        assert c.skua("cat", "/mine").stdout == BYTES * 70
+
+
 @promise
-def a_large_file_waits_for_the_space_of_removed_files():
+def large_files_and_reserved_files_wait_for_space_that_is_being_freed():
     with concurrent.futures.ThreadPoolExecutor() as pool:  # each takes over a minute, and is idle for most of it
+        reserved = pool.submit(commit_reserved_bytes_whose_space_replaced_blocks_have_taken)
         list(pool.map(replace_nearly_everything, (True, False)))
+        reserved.result()
 
 
 @promise

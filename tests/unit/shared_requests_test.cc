@@ -1,7 +1,6 @@
 // Requests whose payloads a local server reads in the client's memory.
 #include "core/net/shared_requests.h"
 
-#include "core/net/shared_payloads.h"
 #include "tests/unit/net_fixture.h"
 
 namespace skua::net {
@@ -73,8 +72,9 @@ TEST(SharedRequests, AServerRefusesPayloadsOutsideOfTheMemory) {
 }
 
 TEST(SharedRequests, AServerIgnoresMemoryOfAnotherPurposeOrUser) {
-    const auto for_replies = SharedPayloads::make();
-    EXPECT_FALSE(SharedRequests::attach(for_replies->offer()));
+    SharedMemory for_replies("payloads", SharedRequests::kBytes);
+    ASSERT_TRUE(for_replies.make());
+    EXPECT_FALSE(SharedRequests::attach(for_replies.offer()));
     const auto client = std::make_shared<SharedRequests>();
     ASSERT_FALSE(client->take(kPiece).empty());
     const bool given_away = ::fchown(static_cast<int>(client->offer().fd), ::geteuid() + 1, -1) == 0; // only root may
