@@ -198,6 +198,7 @@ int format(const std::string& config_path, const std::string& cluster, const std
 int bench(const DiskBenchOptions& options, bool json) {
     auto ring = Ring::makeOrExit();
     auto figures = measureDisk(*ring, options);
+    if (figures.code() == Code::Invalid) return fail(figures.error()), kUsage;
     if (!figures) return fail(figures.error());
     printDiskFigures(*figures, json);
     return 0;

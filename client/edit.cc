@@ -1,6 +1,7 @@
 #include "client/edit.h"
 
 #include <algorithm>
+#include <cstring>
 #include <utility>
 #include "client/edit_plan.h"
 #include "client/picture.h"
@@ -19,6 +20,31 @@ Policy withLeastSpace(Policy policy) {
     for (std::size_t i = 0; i + 1 < policy.scheme.size(); i++)
         policy.scheme[i].up_to = std::min(policy.scheme[i].up_to, u64{2} * kPage);
     return policy;
+}
+
+// Whether each piece lies directly on bytes of the file, and nothing else covers them.
+bool overwritesOnce(const Edit& edit) {
+    const auto overlap = [](const EditPiece& a, const EditPiece& b) { return a.offset + a.bytes.size() > b.offset; };
+    return !edit.pieces.empty() && edit.holes.empty() && edit.append.empty() &&
+           std::ranges::adjacent_find(edit.pieces, overlap) == edit.pieces.end();
+}
+
+// The pieces without the pages that the first `kept` bytes of the file already have.
+Task<Result<std::vector<EditPiece>>> withoutUnchanged(FileReader& base, u64 kept, const std::vector<EditPiece>& pieces) {
+    std::vector<EditPiece> changed;
+    std::vector<u8> old;
+    for (const EditPiece& piece : pieces)
+        for (u64 done = 0; done < piece.bytes.size(); done += old.size()) {
+            const u64 at = piece.offset + done;
+            old.resize(std::min<u64>(piece.bytes.size() - done, kMaxPiece - at % kPage));
+            CO_TRY_OK(co_await base.read(at, old));
+            for (u64 i = 0, n = 0; i < old.size(); i += n) {
+                n = std::min<u64>(old.size() - i, kPage - (at + i) % kPage);
+                const Buffer page = piece.bytes.slice(done + i, n);
+                if (at + i + n > kept || std::memcmp(page.data(), &old[i], n) != 0) changed.push_back({at + i, page});
+            }
+        }
+    co_return changed;
 }
 
 // Divides an edit into requests that a shard takes: first the new spans from the front, then the truncation from the end.
@@ -114,12 +140,18 @@ private:
     bool cuts_, patches_, small_ = true; // may be used
     NewId id_;
     std::vector<EditPiece> appended_; // `append`, where it goes this time
+    std::vector<EditPiece> written_;  // not empty: the disks are full, and `pieces` has only those of these that change the file
 };
 
 bool Editor::takeOtherWay(Code refusal) {
     if (refusal == Code::TooLarge) { // only spans can be committed in steps
         patches_ = false;
         return std::exchange(small_, false);
+    }
+    // A database that rolls back writes the bytes that the file still has.
+    if (refusal == Code::NoSpace && written_.empty() && !sent_.begun && overwritesOnce(edit_)) {
+        written_ = edit_.pieces;
+        return true;
     }
     if (refusal != Code::NotSupported) return false;
     client_.oldShardsUntil = {client_.clock.now().value + kOldShardsFor};
@@ -175,6 +207,10 @@ Task<Result<Attributes>> Editor::once() {
     base.setReadAhead(0);
     if (edit_.over && *edit_.over != std::pair(base.content(), base.generation()))
         co_return Error(Code::OutcomeUnknown, "the file has changed since it was asked what became of an earlier commit");
+    if (!written_.empty()) {
+        const u64 kept = std::min(base.size(), edit_.cut.value_or(base.size()));
+        CO_TRY(edit_.pieces, co_await withoutUnchanged(base, kept, written_));
+    }
     Picture picture = compose(base.size());
     picture.setBase(base);
     if (picture.size() > kMaxFileSize) co_return Error(Code::TooLarge, "a file has at most 2^60 bytes");

@@ -52,8 +52,9 @@ Result<std::unique_ptr<Session>> Session::make(Ring& ring, fuse_args& args, cons
 
 Result<> Session::mount(fuse_args& args, const fuse_lowlevel_ops& ops) {
     if (access("/dev/fuse", R_OK | W_OK) != 0)
-        return Error(Code::NotSupported, "/dev/fuse cannot be used here (" + std::string(std::strerror(errno)) +
-                                             "); in a container: docker run --device /dev/fuse --cap-add SYS_ADMIN");
+        return Error(Code::NotSupported,
+                     "/dev/fuse cannot be used here (" + std::string(std::strerror(errno)) +
+                         "); check its permissions, or in a container: docker run --device /dev/fuse --cap-add SYS_ADMIN");
     if (!(se_ = fuse_session_new(&args, &ops, sizeof ops, user_))) return Error(Code::Invalid, "an option is unknown");
     if (fuse_session_mount(se_, mountpoint_.c_str())) {
         fuse_session_destroy(se_);

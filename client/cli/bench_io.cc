@@ -80,7 +80,8 @@ void printIoTable(std::vector<IoResult>& results, const IoFlags& flags, bool com
         decoded += result.decoded;
     }
     if (flags.degraded > 0)
-        print(fmt::format("\nWithout {} of the disks, {} reads were computed from other blocks.\n", flags.degraded, decoded));
+        print(fmt::format("\nDisks that this run has left out: {}. Reads that were computed from other blocks: {}.\n",
+                          flags.degraded, decoded));
     if (!compared) print("\nAdd --disk DIR to compare with the raw disk under a local folder.\n");
     if (flags.stages) std::ranges::for_each(results, printStages);
 }

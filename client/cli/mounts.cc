@@ -217,7 +217,7 @@ Result<> mountNow(const std::string& config, const std::string& wanted, const st
             return Error(Code::Busy, fmt::format("the previous driver of {} still runs (pid {}); its log is {}", point,
                                                  keeper.pidOf(name).value_or(0), keeper.logPath(name)));
         ended = true;
-        if (auto clean = forgetMount(keeper, name); !clean) (void)fail(clean.error().detail); // this one can be mounted
+        if (auto clean = forgetMount(keeper, name); !clean) (void)fail(clean.error().detail + "; mounting it again");
     }
     TRY_OK(usable(point, ended));
     if (geteuid() == 0)

@@ -23,9 +23,10 @@ std::string waitingSpaceText(const nlohmann::json& space) {
         text += fmt::format("waiting to be freed: {} raw that edits and repairs have replaced, within {}\n",
                             humanBytes(bytes("replaced")), time("replaced_free_in_s"));
     if (bytes("past_bytes") > 0 && space.value("next_past_free_in_s", nlohmann::json()).is_number())
-        text +=
-            fmt::format("waiting to be freed: {} of past versions, the first in {}; `skua purge -r DIR` ends their retention\n",
-                        humanBytes(bytes("past_bytes")), time("next_past_free_in_s"));
+        text += fmt::format(
+            "waiting to be freed: {} of past versions, the first in {}; "
+            "`skua purge -r DIR` hurries those that are not purged yet\n",
+            humanBytes(bytes("past_bytes")), time("next_past_free_in_s"));
     return text;
 }
 

@@ -1,6 +1,7 @@
 // READ, WRITE, FALLOCATE, LSEEK: bytes of open files.
 #include <linux/falloc.h>
 #include <unistd.h>
+#include <cstring>
 #include "fuse/mount.h"
 #include "fuse/operations.h"
 #include "fuse/privileges.h"
@@ -44,9 +45,30 @@ u64 bytesToStore(const Content& content, const Bytes& what) {
     return inside ? std::min(size, content.overlay().bytes() + what.bytes.size()) : size;
 }
 
+// Whether the write only replaces uncommitted bytes, or repeats what the file has. A commit on full disks leaves out unchanged
+// pages (client/edit.cc), so a rollback of any size needs no space.
+Task<bool> needsNoMoreSpace(const Request& request, std::shared_ptr<Content> content, Bytes what) {
+    const u64 end = what.offset + what.bytes.size();
+    if (content->noBase() || !content->committed() || end > content->committed()->size) co_return false;
+    const client::FileReader::Gone gone = [&request] { return request.answered(); };
+    for (u64 at = what.offset; (at = content->overlay().contiguous(at, end)) < end;) {
+        const auto old = co_await content->read(at, content->overlay().at(at, end).end - at, &gone);
+        if (!old || old->empty() || request.answered()) co_return false;
+        for (const Buffer& part : *old) {
+            if (std::memcmp(part.data(), &what.bytes[at - what.offset], part.size()) != 0) co_return false;
+            at += part.size();
+        }
+    }
+    co_return true;
+}
+
 Task<Result<>> waitForRoom(Mount& mount, const Request& request, NodePtr node, Bytes what) {
     for (const Monotonic since = mount.clock.now();;) {
         auto room = co_await mount.room(node, bytesToStore(*node->content, what));
+        if (!room && !request.answered()) {
+            const bool harmless = co_await needsNoMoreSpace(request, node->content, what);
+            if (harmless) co_return Ok{};
+        }
         if (room) room = co_await mount.allowance.admit(node, what.offset, what.offset + what.bytes.size());
         if (room.code() != Code::NoSpace || request.answered()) co_return room;
         const bool again = co_await mount.client.spaceWait.pause(since);

@@ -59,7 +59,8 @@ def fio_rates(folder):
                    "--iomem_align=2097152", "--output-format=json", *options, env=dict(os.environ, GLIBC_TUNABLES="glibc.malloc.hugetlb=1"))
         return json.loads(done.stdout)["jobs"][0][kind]["bw_bytes"] / 1e6
     rate("write", "--end_fsync=1")  # fresh space
-    return {"write": median(rate("write", "--end_fsync=1") for _ in range(3)), "read": rate("read", "--time_based", "--runtime=1")}
+    # One pass takes a fraction of a second on a fast disk, so fio's start would count.
+    return {"write": rate("write", "--end_fsync=1", "--loops=4", "--scramble_buffers=0"), "read": rate("read", "--time_based", "--runtime=1")}
 
 
 def bench_large(record, raw_disk, quick):

@@ -306,6 +306,52 @@ def a_database_that_takes_the_last_space_does_not_wait_for_the_few_blocks_it_has
 
 
 @promise
+def full_disks_take_writes_that_restore_what_a_file_contains():
+    with Cluster(disks=6, shards=2, options=SMALL) as c:
+        c.wait_for_level()
+        m = c.mount()
+        assert store(f"{m}/file")[0] == 0
+        fill(m)
+        with open(f"{m}/file", "r+b", 0) as f:
+            for at in (5000, 9 * MIB):
+                os.pwrite(f.fileno(), b"changed", at)
+            assert f.write(BYTES[:12 * MIB]) == 12 * MIB
+            os.pwrite(f.fileno(), b"kept", 3 * MIB - 2)
+            try:
+                os.pwrite(f.fileno(), bytes(MIB), 15 * MIB)
+                raise AssertionError("new bytes were taken")
+            except OSError as e:
+                assert e.errno == errno.ENOSPC, e
+        assert c.skua("cat", "/file").stdout == BYTES[:3 * MIB - 2] + b"kept" + BYTES[3 * MIB + 2:]
+        c.skua("admin", "fsck")
+
+
+@promise
+def a_database_rolls_back_on_full_disks_and_stays_readable():
+    with Cluster(disks=6, shards=2, options=SMALL) as c:
+        c.wait_for_level()
+        m = c.mount()
+        db = sqlite3.connect(f"{m}/base.db")
+        db.execute("pragma cache_size = 10")    # so the update syncs nearly all of the journal, but not the database
+        db.execute("create table t (b blob)")
+        db.executemany("insert into t values (?)", [(b"old" * 333,)] * 6000)
+        db.commit()
+        db.execute("update t set b = randomblob(999)")
+        fill(m)
+        for i in range(100):
+            if store(f"{m}/rest{i}", BYTES[:MIB])[0]:
+                break
+        try:
+            db.commit()
+            raise AssertionError("it was committed")
+        except sqlite3.OperationalError:
+            db.close()
+        db = sqlite3.connect(f"{m}/base.db")
+        assert db.execute("select count(*) from t where b = ?", (b"old" * 333,)).fetchone() == (6000,)
+        db.close()
+
+
+@promise
 def a_database_hears_that_it_is_full_also_where_others_filled_the_disks():
     with Cluster(disks=6, shards=2, options=SMALL) as c:
         m = c.mount()

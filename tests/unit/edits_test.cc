@@ -93,6 +93,22 @@ protected:
     u64 blocks_at_first = 0;
 };
 
+TEST_F(Edits, OnFullDisksARewriteStoresOnlyThePagesThatItChanges) {
+    begin(3 * kMiB + 17);
+    for (auto& [_, disk] : w.transport.disks) disk.fault.full = true;
+    for (int round = 0; round < 12; round++) {
+        client::Edit edit;
+        for (int i = 0; i < round % 4; i++) plain[random.below(plain.size())] ^= 1;
+        if (round % 3 == 1) edit.cut = plain.size() - 9000; // the same bytes must be stored again behind it
+        if (round % 3 == 2) plain += "longer";
+        for (u64 at = 0; at < plain.size(); at += edit.pieces.back().bytes.size())
+            edit.pieces.push_back({at, Buffer::copyOf(plain.substr(at, 1 + random.below(2 * kMiB)))});
+        commit(edit);
+        ASSERT_TRUE(w.get("/f").value() == plain) << round;
+    }
+    EXPECT_EQ(blockBytes(), 0u);
+}
+
 TEST_F(Edits, ASmallWriteIsOneRequestAndWritesNoBlock) {
     begin(3 * kMiB);
     write(kMiB + 17, 5000);
