@@ -268,6 +268,7 @@ int serve(Settings& settings) {
     options.registry = settings.common.registry;
     options.ring.sqe128 = true;
     options.ring.entries = 1024;
+    options.ring.spin_ns = 100 * kMicrosecond; // long enough for a woken program to make its next call
     const MountOptions& wanted = settings.mount;
     options.client.limits.total_ns = wanted.soft ? wanted.timeout_s * kSecond : 0;
     const u64 patience = wanted.soft ? wanted.timeout_s * kSecond : 10 * kSecond;

@@ -59,8 +59,9 @@ def fio_rates(folder):
                    "--iomem_align=2097152", "--output-format=json", *options, env=dict(os.environ, GLIBC_TUNABLES="glibc.malloc.hugetlb=1"))
         return json.loads(done.stdout)["jobs"][0][kind]["bw_bytes"] / 1e6
     rate("write", "--end_fsync=1")  # fresh space
-    # One pass takes a fraction of a second on a fast disk, so fio's start would count.
-    return {"write": rate("write", "--end_fsync=1", "--loops=4", "--scramble_buffers=0"), "read": rate("read", "--time_based", "--runtime=1")}
+    # Like `skua bench disk`, fio makes several passes, submits requests together, and leaves its buffers unchanged.
+    alike = ("--loops=8", "--invalidate=0", "--iodepth_batch=8", "--iodepth_batch_complete_max=8", "--scramble_buffers=0")
+    return {"write": rate("write", "--end_fsync=1", *alike), "read": rate("read", "--time_based", "--runtime=1")}
 
 
 def bench_large(record, raw_disk, quick):
