@@ -64,8 +64,16 @@ def fio_rates(folder):
     return {"write": rate("write", "--end_fsync=1", *alike), "read": rate("read", "--time_based", "--runtime=1")}
 
 
+def copies_through_sockets(mib, rounds):
+    """On a new cluster, because some disks slow down after many gigabytes of new data, which the baseline never writes."""
+    with Cluster(disks=8, shards=8) as c:
+        write_file(f"{c.scratch}/source", mib)
+        return [transfer(c, mib, *OWN_PROC, c.binary(), "cp", f"{c.scratch}/source", f"skua:/{i}") for i in range(rounds)]
+
+
 def bench_large(record, raw_disk, quick):
     mib, raw, found, others, fio = 128 if quick else 1024, [], {}, {}, []
+    sockets = run(*OWN_PROC, "true", check=False).returncode == 0
     with Cluster(disks=8, shards=8) as c, passed_through(c.scratch) if can_mount() else contextlib.nullcontext() as through:
         source, mount = f"{c.scratch}/source", c.mount() if can_mount() else None
         direct = c.another_mount("direct_read_mib=64") if mount else None
@@ -87,8 +95,7 @@ def bench_large(record, raw_disk, quick):
             run("dd", f"if={source}", "of=/dev/null", "bs=1M")  # it is cached now; block servers never use that cache
             measure("skua cp into SkuaFS", c.binary(), "cp", source, f"skua:/copied-{i}")
             measure("skua cp out of SkuaFS, cold", c.binary(), "cp", f"skua:/copied-{i}", "/dev/null")
-            if run(*OWN_PROC, "true", check=False).returncode == 0:
-                measure("skua cp into SkuaFS through sockets", *OWN_PROC, c.binary(), "cp", source, f"skua:/sent-{i}")
+            if sockets:
                 measure("skua cp out of SkuaFS through sockets, cold", *OWN_PROC, c.binary(), "cp", f"skua:/copied-{i}", "/dev/null")
             if mount:
                 measure("writing on the mount with fsync", "dd", f"if={source}", f"of={mount}/{i}", "bs=1M", "conv=fsync")
@@ -105,6 +112,8 @@ def bench_large(record, raw_disk, quick):
                 uncache(f"{mount}/{i}")
                 measure("reading on the mount with O_DIRECT, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M", "iflag=direct")
                 measure("reading on a mount with direct_read_mib, cold", "dd", f"if={direct}/{i}", "of=/dev/null", "bs=1M", mount=direct)
+    if sockets:
+        found["skua cp into SkuaFS through sockets"] = copies_through_sockets(mib, len(raw))
     for title, rounds in found.items():
         record_transfer(record, title, rounds, raw)
     for kind in ("read", "write") if fio else ():
