@@ -93,6 +93,8 @@ Task<> SpaceWait::rest() {
 
 Task<bool> SpaceWait::pause(Monotonic since) {
     if (stopped_) co_return false;
+    // An outlook from before this shortage may lack the replaced blocks that have taken the reserved space.
+    if (askAgain_.value < since.value + kOutlookLasts && reservedDataWaits && reservedDataWaits()) askAgain_ = {};
     co_await updateOutlook();
     if (!patience_.worthWaiting(since, client_.clock.now())) co_return false;
     co_await rest();

@@ -101,7 +101,9 @@ def a_backup_under_load_is_restored_into_empty_servers_and_nothing_is_erased_bef
             assert c.skua("cat", f"/keep/small-{i}").stdout == b"%d" % i
         assert c.skua("ls", "/later", check=False).returncode == 1
         c.skua("mkdir", "/new")
-        for i in range(10):
+        # A disk takes blocks only after it has marked its old ones for the next sweep.
+        wait_for(lambda: c.skua("put", "/new/0", input=large, check=False).returncode == 0, 30, "writing")
+        for i in range(1, 10):
             c.skua("put", f"/new/{i}", input=large[i:])
         assert not later & ({inode(c, f"/new/{i}") for i in range(10)} | {inode(c, "/new")})
         wait_for(lambda: "no block is erased" in c.status_text(), 30, "the reminder")

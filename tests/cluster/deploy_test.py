@@ -44,11 +44,12 @@ def the_manuals_commands_make_a_cluster_of_three_machines():
         for other in all[1:]:
             first.sh(copy.replace("10.0.0.2", other.address))
             other.sh(join.replace("10.0.0.2", other.address))
+        wait_for(lambda: (now := status(first)) and len(addresses(now)) >= 12, 30, "the registration of all servers")
         before = healthy(first)
         first.sh(*commands("The cluster begins to work when"))
         assert all_copies(before) == {3}, before["groups"]
         assert len(before["disks"]) == 6
-        assert sorted(addresses(before).values()) == [f"10.0.0.{m}:471{port}" for m in (1, 2, 3) for port in (1, 2, 3, 4)]
+        assert sorted(addresses(before).values()) == [f"10.0.0.{m}:471{port}" for m in (1, 2, 3) for port in (1, 2, 3, 4)], before
         for command in commands("Copy files without a mount:") + commands("Mount the cluster now"):
             first.sh(command)
         first.sh("head -c 20000000 /dev/urandom > /tmp/large && cp /tmp/large /mnt/skua/large && cmp /tmp/large /mnt/skua/large")
