@@ -45,6 +45,7 @@ Result<std::unique_ptr<Index>> Index::open(const std::string& dir, For use) {
     o.create_missing_column_families = use != For::kLooking;
     o.max_background_jobs = 2;
     o.max_open_files = 256;
+    o.max_manifest_file_size = store::kManifestBytes;
     o.max_total_wal_size = 64u << 20;
     o.info_log_level = rocksdb::WARN_LEVEL;
     o.keep_log_file_num = 2;

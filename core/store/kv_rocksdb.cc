@@ -33,6 +33,7 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     o.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(kTablePrefix));
     o.allow_concurrent_memtable_write = false; // one thread writes
     o.max_open_files = 512;
+    o.max_manifest_file_size = kManifestBytes;
     o.keep_log_file_num = 2;
     o.info_log_level = rocksdb::WARN_LEVEL;
     o.max_log_file_size = 4u << 20;

@@ -25,6 +25,10 @@ struct RocksdbLog {
 // Visits every record that is whole, also those behind the wrong one. Io: the file cannot be read.
 Result<RocksdbLog> readRocksdbLog(const std::string& path, const std::function<void(std::string_view record)>& visit);
 
+// For max_manifest_file_size. RocksDB cannot open a MANIFEST whose last record a power cut has torn. With this limit it never
+// appends to the one in use: it writes and syncs a new one for each change, switches CURRENT to it, and removes the old one.
+inline constexpr u64 kManifestBytes = 1;
+
 // Whether the files in `dir` may be given to RocksDB. It would make a new database in place of one that lost its CURRENT file,
 // and take an older state for the newest where the end of the MANIFEST is damaged; then it removes the files that seem unused.
 // `must_exist`: there was a database before. Corrupt: what is missing or damaged, as a sentence.

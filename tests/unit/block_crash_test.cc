@@ -8,6 +8,7 @@
 #include <unistd.h>
 #include <atomic>
 #include <fstream>
+#include "core/store/kv_rocksdb.h"
 #include "tests/unit/store_world.h"
 #include "tests/unit/volatile_fs.h"
 
@@ -140,6 +141,71 @@ TEST_F(PowerCut, AMissingSyncOfTheIndexIsDetected) {
     fs_.ignoreSyncsOf(".log");
     takeImages(kBlocks / 4);
     EXPECT_EXIT(examineImages(), testing::ExitedWithCode(1), "image");
+}
+
+std::size_t manifestsIn(const std::string& folder) {
+    std::size_t count = 0;
+    for (const auto& file : std::filesystem::directory_iterator(folder))
+        count += file.path().filename().string().starts_with("MANIFEST");
+    return count;
+}
+
+// A flush adds a record to the MANIFEST. Long keys make that record span several sectors, so that a power cut can tear it.
+class PowerCutDuringFlush : public PowerCut {
+protected:
+    static constexpr u32 kFlushes = 3, kImagesPerSync = 4;
+    static std::string keyOf(u32 n) { return std::string(2000, 'k') + std::to_string(n); }
+
+    // `use` sets its argument once the database exists. `opens` gets each image from then on.
+    void check(const std::function<bool(std::atomic<bool>&)>& use, const std::function<Result<>(const std::string&)>& opens) {
+        std::atomic<bool>& made = *new (shared_) std::atomic<bool>(false);
+        Random random(1);
+        std::size_t images = 0;
+        const auto crash = [&] {
+            for (u32 i = 0; made && i < kImagesPerSync; i++) fs_.writeCrashImage(imagePath(images++), random);
+        };
+        ASSERT_TRUE(fs_.serve([&] { return use(made); }, crash)) << "a write failed, or old MANIFEST files stayed";
+        ASSERT_GE(images, kFlushes * kImagesPerSync);
+        const auto openAll = [&] {
+            for (std::size_t i = 0; i < images; i++)
+                if (const auto opened = opens(imagePath(i)); !opened) {
+                    fmt::print(stderr, "image {}: {}\n", i, opened.error().message());
+                    ::_exit(1);
+                }
+            ::_exit(0);
+        };
+        EXPECT_EXIT(openAll(), testing::ExitedWithCode(0), "");
+    }
+};
+
+TEST_F(PowerCutDuringFlush, TheIndexOfADiskOpens) {
+    const auto use = [&](std::atomic<bool>& made) {
+        auto index = Index::open(point_.path);
+        bool fine = made = index.has_value();
+        for (u32 n = 0; fine && n < kFlushes; n++) {
+            const std::vector<IndexChange> changes{{keyOf(n), "value", false}};
+            fine = (*index)->commit(changes) && (*index)->compactSmall(); // it flushes both tables
+        }
+        return fine && manifestsIn(point_.path + "/index") <= 2;
+    };
+    check(use, [](const std::string& image) -> Result<> {
+        TRY(const auto index, Index::open(image, Index::For::kServing));
+        if (!index->damage().empty()) return Error(Code::Corrupt, index->damage());
+        return Ok{};
+    });
+}
+
+TEST_F(PowerCutDuringFlush, TheRowsOfAMetadataServerOpen) {
+    const auto use = [&](std::atomic<bool>& made) {
+        auto kv = store::KvRocksdb::open(point_.path + "/rows");
+        bool fine = made = kv.has_value();
+        for (u32 n = 0; fine && n < kFlushes; n++) fine = (*kv)->write({{keyOf(n), "value"}}) && (*kv)->flush();
+        return fine && manifestsIn(point_.path + "/rows") <= 2;
+    };
+    check(use, [](const std::string& image) -> Result<> {
+        TRY_OK(store::KvRocksdb::open(image + "/rows"));
+        return Ok{};
+    });
 }
 
 } // namespace
