@@ -309,8 +309,17 @@ Task<bool> Membership::garbageOf(ShardId shard, std::size_t disk) {
     take.limit = kGarbageTogether;
     const auto taken = co_await shards_.query(groupOf(shard), take);
     if (!taken || taken->blocks.empty()) co_return false;
+    // Only the shard that owns a content knows whether its blocks are needed. Other blocks stay, but they are reported as done,
+    // so that the shard drops their rows.
+    std::vector<BlockId> own;
+    for (const BlockId& id : taken->blocks) {
+        if (id.content.shard() == shard) own.push_back(id);
+        else
+            log::error("block kept, because a shard that does not own it lists it as garbage service={} shard={} block={}.{}.{}",
+                       take.service.value, shard.value, id.content.value, id.reservation.value, id.n);
+    }
     // At least once, and the same again does no harm: erase, durably, then say so.
-    const auto erased = co_await d.store->erase(taken->blocks);
+    const auto erased = co_await d.store->erase(std::move(own));
     if (!erased) {
         log::warn("garbage not erased service={} error=\"{}\"", take.service.value, erased.error().message());
         co_return false;

@@ -241,8 +241,8 @@ protected:
     }
     Served& disk() { return *service.disks()[0]; }
     bool write(u32 n) { return write(n, *disk().store, kPage); }
-    bool write(u32 n, Store& store, u32 length) {
-        const BlockId id = blockId(n);
+    bool write(u32 n, Store& store, u32 length) { return write(blockId(n), store, length); }
+    bool write(BlockId id, Store& store, u32 length) {
         Buffer data = Buffer::allocate(length);
         std::memset(data.data(), 1, length);
         std::vector<u64> sums(length / kPage);
@@ -282,6 +282,17 @@ TEST_F(MembershipTest, ErasesWhatAShardCallsGarbageAndSaysSo) {
     EXPECT_EQ(cluster.done, (std::vector<BlockId>{blockId(1), blockId(77)}));
     EXPECT_EQ(disk().store->find(blockId(1)), nullptr);
     EXPECT_NE(disk().store->find(blockId(2)), nullptr);
+}
+
+TEST_F(MembershipTest, KeepsABlockThatAShardListsAsGarbageWithoutOwningIt) {
+    const BlockId foreign{ContentId::make(5, ShardId{1}), ReservationId{7}, 1};
+    ASSERT_TRUE(write(1) && write(foreign, *disk().store, kPage));
+    cluster.garbage = {foreign, blockId(1)};
+    join();
+    ASSERT_TRUE(soon([&] { return !cluster.done.empty(); }));
+    EXPECT_EQ(cluster.done, (std::vector<BlockId>{foreign, blockId(1)}));
+    EXPECT_NE(disk().store->find(foreign), nullptr);
+    EXPECT_EQ(disk().store->find(blockId(1)), nullptr);
 }
 
 TEST_F(MembershipTest, SweepsTheDeadKeepsTheReferencedAndAsksAgainAboutTheRest) {
