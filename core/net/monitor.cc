@@ -1,17 +1,14 @@
 #include "core/net/monitor.h"
 
 #include <fmt/format.h>
-#include <httplib.h>
 #include <charconv>
 #include <set>
-#include <thread>
+#include "core/base/descriptors.h"
+#include "core/net/http_server.h"
 
 namespace skua::net {
 
 namespace {
-constexpr std::size_t kThreads = 4; // and one that accepts connections
-constexpr std::size_t kMaxRequest = 4096;
-constexpr int kPatience = 5; // seconds for one request
 // Pages may only use what they bring along, and no other site may show them in a frame.
 constexpr const char* kPageMay =
     "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src 'self'; "
@@ -58,18 +55,11 @@ std::string promText(const std::vector<Sample>& samples) {
 
 void addPage(Page page) { pages().push_back(std::move(page)); }
 
-struct Monitor::Http {
-    httplib::Server server;
-    std::thread thread;
-};
+Monitor::Monitor(u64 still_ns) : still_(still_ns) {}
 
-Monitor::Monitor() = default;
+Monitor::~Monitor() { stop(); }
 
-Monitor::~Monitor() {
-    if (!http_) return;
-    http_->server.stop();
-    if (http_->thread.joinable()) http_->thread.join();
-}
+void Monitor::stop() { http_.reset(); }
 
 Result<> Monitor::start(const std::string& address) {
     const auto colon = address.rfind(':');
@@ -82,43 +72,24 @@ Result<> Monitor::start(const std::string& address) {
     }
     if (host.empty() || port < 0 || port > 65'535)
         return Error(Code::Invalid, fmt::format("--monitor {}: this is not HOST:PORT, as 127.0.0.1:9711", address));
-    http_ = std::make_unique<Http>();
-    httplib::Server& server = http_->server;
-    server.new_task_queue = [] { return new httplib::ThreadPool(kThreads); };
-    server.set_payload_max_length(kMaxRequest);
-    server.set_socket_options([](int socket) { // the library's own options let two processes share a port
-        const int yes = 1;
-        ::setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof(yes));
-    });
-    server.set_read_timeout(kPatience);
-    server.set_write_timeout(kPatience);
-    server.set_keep_alive_max_count(1); // an open connection has a thread: browsers would keep all of them
-    server.Get("/metrics", [this](const httplib::Request&, httplib::Response& response) {
+    HttpServer::Routes routes;
+    routes["/metrics"].answer = [this] {
         const std::lock_guard lock(mutex_);
-        response.set_content(metrics_, "text/plain; version=0.0.4; charset=utf-8");
-    });
-    server.Get("/healthz", [this](const httplib::Request&, httplib::Response& response) {
-        const std::lock_guard lock(mutex_);
-        response.status = trouble_.empty() ? 200 : 503;
-        response.set_content(trouble_.empty() ? "ok\n" : trouble_, "text/plain; charset=utf-8");
-    });
+        return HttpAnswer{200, "text/plain; version=0.0.4; charset=utf-8", metrics_, {}};
+    };
+    routes["/healthz"].answer = [this] {
+        const std::string all = troubles();
+        return HttpAnswer{all.empty() ? 200 : 503, kHttpPlainText, all.empty() ? "ok\n" : all, {}};
+    };
+    const std::string headers =
+        fmt::format("Content-Security-Policy: {}\r\nX-Content-Type-Options: nosniff\r\nCache-Control: no-store\r\n", kPageMay);
     for (const Page& page : pages())
-        server.Get(page.path, [page](const httplib::Request&, httplib::Response& response) {
-            response.set_header("Content-Security-Policy", kPageMay);
-            response.set_header("X-Content-Type-Options", "nosniff");
-            response.set_header("Cache-Control", "no-store");
-            response.set_content(page.body(), page.type);
-        });
+        routes[page.path] = {[page, headers] { return HttpAnswer{200, page.type, page.body(), headers}; }, true};
     const std::string plain = host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
-    if (port == 0) port = server.bind_to_any_port(plain);
-    else if (!server.bind_to_port(plain, port)) port = -1;
-    if (port < 0) {
-        http_.reset();
+    http_ = HttpServer::start(plain, static_cast<u16>(port), std::move(routes));
+    if (!http_)
         return Error(Code::Unavailable, fmt::format("--monitor {}: the address is in use, or not one of this machine", address));
-    }
-    address_ = fmt::format("{}:{}", host, port);
-    http_->thread = std::thread([&server] { server.listen_after_bind(); });
-    while (!server.is_running()) std::this_thread::yield(); // before that, stop() would do nothing
+    address_ = fmt::format("{}:{}", host, http_->port());
     return Ok{};
 }
 
@@ -128,6 +99,19 @@ void Monitor::publish(Observed now) {
     const std::lock_guard lock(mutex_);
     metrics_ = std::move(metrics);
     trouble_ = std::move(trouble);
+    published_ = std::chrono::steady_clock::now();
+}
+
+std::string Monitor::troubles() {
+    const std::string descriptors = descriptorTrouble();
+    const std::lock_guard lock(mutex_);
+    std::string all = trouble_;
+    if (!descriptors.empty() && all.find(descriptors) == all.npos) all += descriptors + "\n";
+    const auto age = published_ ? std::chrono::steady_clock::now() - *published_ : std::chrono::nanoseconds(0);
+    if (age > still_)
+        all += fmt::format("This process stands still: its main loop last reported {} s ago. A disk may hang.\n",
+                           std::chrono::duration_cast<std::chrono::seconds>(age).count());
+    return all;
 }
 
 } // namespace skua::net

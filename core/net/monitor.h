@@ -1,5 +1,5 @@
 // Monitor: what a process tells those who watch it, over HTTP: /metrics for Prometheus, and /healthz, which answers 200 or, with
-// the reasons, 503.
+// the reasons, 503. It also answers 503 if the process's loop has stopped calling publish(), or if no descriptor is left.
 //
 // It only reads, and asks for no key: it tells names of servers, disks and groups, and none of files. So it should listen on
 // loopback, or in a network of administrators.
@@ -13,9 +13,11 @@
 // Thread-safety: publish() and the threads of the HTTP server may run at the same time.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -49,25 +51,34 @@ struct Page {
 // Each Monitor that this process starts later also serves this page. Not thread-safe: call it before there are threads.
 void addPage(Page page);
 
+inline constexpr u64 kObserveNs = 5 * kSecond; // between two calls of publish()
+
+class HttpServer;
+
 class Monitor {
 public:
-    Monitor();
-    ~Monitor(); // waits for requests that are being answered
+    // The loop stands still if publish() has not been called for `still_ns`.
+    explicit Monitor(u64 still_ns = 2 * kObserveNs);
+    ~Monitor();
 
     // HOST:PORT; port 0: any that is free. From now on requests are answered.
     Result<> start(const std::string& address);
     const std::string& address() const { return address_; }
     void publish(Observed now);
+    // Closes the port, and waits for the pages that are being made.
+    void stop();
 
 private:
-    struct Http;
-    std::unique_ptr<Http> http_;
+    std::string troubles();
+
+    const std::chrono::nanoseconds still_;
+    std::unique_ptr<HttpServer> http_;
     std::string address_;
     std::mutex mutex_;
-    std::string metrics_, trouble_ = "starting\n"; // under mutex_
+    std::string metrics_, trouble_ = "starting\n";                   // under mutex_
+    std::optional<std::chrono::steady_clock::time_point> published_; // under mutex_
 };
 
-inline constexpr u64 kObserveNs = 5 * kSecond; // between two calls of publish()
 inline constexpr const char* kMonitorHelp =
     "Address for /metrics (Prometheus) and /healthz, as 127.0.0.1:9711; it asks for no key. Default: none";
 
