@@ -2,6 +2,7 @@
 
 #include <unistd.h>
 #include "core/base/log.h"
+#include "core/net/name_claim.h"
 
 namespace skua::raft {
 
@@ -11,8 +12,19 @@ constexpr std::size_t kMostTold = 64; // groups in a heartbeat; the next ones go
 } // namespace
 
 Task<> Presence::keep(registry::Register self, std::string dir, const Server& server, std::function<void()> anew) {
+    net::NameClaim claim(ring_, self.name, self.address);
     while (true) {
         if (id_.value == 0) {
+            const auto free = co_await claim.check<registry::GetMap>(registrar_);
+            if (free.code() == Code::Exists) {
+                log::error("server refused, ending why=\"{}\"", free.error().detail);
+                ::_exit(1);
+            }
+            if (!free) {
+                log::info("registration waits why=\"{}\"", free.error().detail);
+                co_await sleepFor(ring_, kSecond);
+                continue;
+            }
             auto reply = co_await registrar_.mutate(kRegistryGroup, self);
             if (!reply) {
                 log::warn("registration failed why=\"{}\"", reply.error().message());

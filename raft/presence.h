@@ -1,5 +1,5 @@
 // Presence: a process registers by its name, then beats once a second: that it lives, what it leads, and the members of
-// groups that the map does not have yet. Ends the process when a newer one has its name, or its copy was abandoned.
+// groups that the map does not have yet. Ends the process when another one has its name, or its copy was abandoned.
 //
 // Belongs to the ring's thread.
 #pragma once
