@@ -182,15 +182,22 @@ Result<Disk> Disk::openAny(const std::string& dir) {
 }
 
 Result<Disk> Disk::open(const std::string& dir, ClusterId cluster) {
-    TRY(Disk disk, openAny(dir));
-    if (disk.info().cluster != cluster)
+    const auto ours = [&](const DiskFormat& format) -> Result<> {
+        if (format.cluster == cluster) return Ok{};
         return Error(Code::Invalid,
-                     dir + " belongs to cluster " + toHex(disk.info().cluster.value) + ", not to " + toHex(cluster.value));
+                     dir + " belongs to cluster " + toHex(format.cluster.value) + ", not to " + toHex(cluster.value));
+    };
+    TRY(const DiskFormat found, formatOf(dir));
+    TRY_OK(ours(found)); // before the lock is taken, which the disk's own server may need
+    TRY(Disk disk, openAny(dir));
+    TRY_OK(ours(disk.info()));
     return disk;
 }
 
-Disk::~Disk() {
-    if (lock_ >= 0) ::close(lock_);
+Disk::~Disk() { unlock(); }
+
+void Disk::unlock() {
+    if (lock_ >= 0) ::close(std::exchange(lock_, -1));
 }
 
 Result<> Disk::setIdentity(BlockServiceId service, Incarnation incarnation) {
@@ -204,13 +211,18 @@ Result<> Disk::setIdentity(BlockServiceId service, Incarnation incarnation) {
 Result<> Disk::raiseFormat(u32 level) {
     if (level <= format_.version) return Ok{};
     DiskFormat f = format_;
-    TRY(f.version, folderFormat(dir_, std::to_string(level)));
+    f.version = level;
     return change(f);
 }
 
+Result<> Disk::write(const DiskFormat& f) const {
+    TRY_OK(folderFormat(dir_, std::to_string(f.version))); // this release must be able to open the disk again
+    return durable::writeFile(dir_ + "/FORMAT", textOf(f));
+}
+
 Result<> Disk::change(const DiskFormat& f) {
-    TRY_OK(durable::writeFile(dir_ + "/FORMAT", textOf(f)));
-    format_ = f;
+    TRY_OK(write(f));
+    adopt(f);
     return Ok{};
 }
 

@@ -53,6 +53,11 @@ public:
     Result<> setIdentity(BlockServiceId service, Incarnation incarnation);
     // From now on only releases that know this level open the disk; durable when it returns. It never falls.
     Result<> raiseFormat(u32 level);
+    // A change in two steps. write() makes it durable; it may run on another thread while info() is used. adopt() does not block.
+    Result<> write(const DiskFormat& format) const;
+    void adopt(const DiskFormat& format) { format_ = format; }
+    // Lets another process open the disk.
+    void unlock();
 
 private:
     Result<> change(const DiskFormat& format);

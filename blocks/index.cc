@@ -4,13 +4,19 @@
 #include <rocksdb/db.h>
 #include <rocksdb/filter_policy.h>
 #include <rocksdb/table.h>
+#include <cerrno>
 #include <cstring>
+#include "core/base/descriptors.h"
 #include "core/store/rocksdb_log.h"
 
 namespace skua::blocks {
 namespace {
 
 Error errorOf(const std::string& what, const rocksdb::Status& s) {
+    if (s.IsIOError() && s.ToString().find(std::strerror(EMFILE)) != std::string::npos) { // RocksDB has no code for it
+        noteNoDescriptor();
+        return Error(Code::Unavailable, what + ": " + s.ToString());
+    }
     const Code code = s.IsNoSpace()      ? Code::NoSpace
                       : s.IsCorruption() ? Code::Corrupt
                       : s.IsNotFound()   ? Code::NotFound
@@ -35,16 +41,27 @@ rocksdb::ColumnFamilyOptions tableOptions(bool small) {
     return o;
 }
 
+std::atomic<int> indexes_of_process;
+
 } // namespace
 
-Result<std::unique_ptr<Index>> Index::open(const std::string& dir, For use) {
+// All indexes share RocksDB's threads. Each runs at most one flush and two compactions (its own, and compactSmall()). With that
+// many threads for each index, disks that hang cannot take the threads of the others.
+Index::Index() {
+    const int indexes = ++indexes_of_process;
+    rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(indexes, rocksdb::Env::HIGH);
+    rocksdb::Env::Default()->IncBackgroundThreadsIfNeeded(2 * indexes, rocksdb::Env::LOW);
+}
+
+Result<std::unique_ptr<Index>> Index::open(const std::string& dir, For use, u32 open_files) {
     const std::string path = dir + "/index";
     TRY_OK(store::checkRocksdbFiles(path, use != For::kNewDisk));
     rocksdb::DBOptions o;
     o.create_if_missing = use == For::kNewDisk;
     o.create_missing_column_families = use != For::kLooking;
     o.max_background_jobs = 2;
-    o.max_open_files = 256;
+    o.max_open_files = static_cast<int>(open_files);
+    o.table_cache_numshardbits = 1; // each shard of that cache keeps at least one file open, whatever the limit is
     o.max_manifest_file_size = store::kManifestBytes;
     o.max_total_wal_size = 64u << 20;
     o.info_log_level = rocksdb::WARN_LEVEL;
@@ -80,9 +97,15 @@ Result<std::unique_ptr<Index>> Index::open(const std::string& dir, For use) {
 }
 
 Index::~Index() {
+    close();
+    indexes_of_process--;
+}
+
+void Index::close() {
     if (!db_) return;
     for (auto* t : tables_) (void)db_->DestroyColumnFamilyHandle(t);
     (void)db_->Close();
+    db_.reset();
 }
 
 Result<> Index::commit(std::span<const IndexChange> changes) {

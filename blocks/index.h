@@ -41,9 +41,12 @@ public:
         kServing, // of a disk that had one
         kLooking, // changes nothing
     };
+    static constexpr u32 kOpenFiles = 256, kLeastOpenFiles = 20; // RocksDB does not accept fewer
     // Corrupt: it cannot be read at all; nothing was changed.
-    static Result<std::unique_ptr<Index>> open(const std::string& dir, For use = For::kNewDisk);
+    static Result<std::unique_ptr<Index>> open(const std::string& dir, For use = For::kNewDisk, u32 open_files = kOpenFiles);
     ~Index();
+    // No call may be under way, and only damage() and cancelCompaction() may follow.
+    void close();
 
     // Where rows were lost; empty: nowhere.
     const std::string& damage() const { return damage_; }
@@ -69,7 +72,7 @@ public:
     Result<std::vector<BlockInfo>> list(const BlockId& after, u32 limit);
 
 private:
-    Index() = default;
+    Index();
     Result<> scan(char table, const std::string& from,
                   const std::function<Result<bool>(std::string_view key, std::string_view value)>& visit);
     std::atomic<bool> cancelled_ = false;

@@ -6,13 +6,14 @@
 #include <sys/stat.h>
 #include <cstdio>
 #include <cstdlib>
-#include <set>
+#include "blocks/disk_opener.h"
 #include "blocks/membership.h"
 #include "blocks/observed.h"
 #include "blocks/service.h"
 #include "blocks/tools.h"
 #include "core/async/signals.h"
 #include "core/base/config.h"
+#include "core/base/descriptors.h"
 #include "core/base/durable.h"
 #include "core/base/flags.h"
 #include "core/base/log.h"
@@ -26,8 +27,7 @@ namespace skua::blocks {
 namespace {
 
 constexpr int kUsage = 2; // exit status of wrong usage
-const std::set<std::string> kDiskEntries = {"FORMAT",   "FORMAT.new", "LOCK",      "index",
-                                            "segments", "scrub",      "scrub.new", "lost+found"};
+constexpr u64 kStopPatienceNs = 10 * kSecond;
 
 struct RunFlags {
     Common common;
@@ -67,7 +67,7 @@ Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& se
     log::info("stopping signal={}", signal);
     membership.stop();
     co_await server.stop();
-    co_await service.stop();
+    co_await service.leave(kStopPatienceNs);
     ring.stop();
     co_return Ok{};
 }
@@ -78,6 +78,16 @@ Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service) {
         Sleep nap(ring, net::kObserveNs - ring.now().value % net::kObserveNs);
         co_await nap;
     }
+}
+
+StoreOptions storeOptions(const RunFlags& flags, std::size_t disks) {
+    StoreOptions options;
+    options.ahead = flags.ahead_mib << 20;
+    options.only_disk = disks == 1;
+    const u64 share = descriptorLimit() / 2 / disks; // the other half is for connections
+    options.open_segments = static_cast<u32>(std::clamp<u64>(share / 4, 4, options.open_segments));
+    options.open_index_files = static_cast<u32>(std::clamp<u64>(share / 2, Index::kLeastOpenFiles, options.open_index_files));
+    return options;
 }
 
 int run(RunFlags& flags) {
@@ -102,31 +112,16 @@ int run(RunFlags& flags) {
     auto ring = Ring::makeOrExit({.entries = 1024, .spin_ns = flags.spin_us * kMicrosecond});
     Signals signals(*ring);
     Service service(*ring, *keys);
-    StoreOptions options;
-    options.ahead = flags.ahead_mib << 20;
     // Closes what was opened; nothing else has begun.
     const auto giveUp = [&](const Error& e) {
-        runBlocking(*ring, service.stop());
+        runBlocking(*ring, service.leave(kStopPatienceNs));
         const int status = fail(e);
         std::fflush(nullptr);
         std::_Exit(status);
     };
-    // A disk that cannot be opened is left alone; the others of this process serve.
-    Error last;
-    for (const auto& dir : dirs) {
-        auto disk = Disk::open(dir, keys->cluster());
-        if (disk) durable::makeFolderPrivate(dir, kDiskEntries);
-        Result<> added = Ok{};
-        if (disk) added = service.add(std::move(*disk), options);
-        else added = disk.error();
-        if (added) continue;
-        last = added.error();
-        if (dirs.size() == 1) continue;
-        const std::string why = last.detail.empty() ? last.message() : last.detail;
-        log::error("disk not opened dir={} error=\"{}\"", dir, why);
-        service.setTrouble(dir, "The disk " + dir + " could not be opened, so its blocks are missing: " + why);
-    }
-    if (service.disks().empty()) return fail(last);
+    DiskOpener opener(*ring, service, keys->cluster(), storeOptions(flags, dirs.size()));
+    // `skua cluster` waits for the address file, and must be able to tell its user that the server has no disk.
+    if (const auto opened = runBlocking(*ring, opener.start(dirs, flags.address_file.empty())); !opened) giveUp(opened.error());
     net::Server server(*ring, net::Credentials::server(*keys, flags.name), service);
     if (const auto listening = server.listen(flags.common.listen); !listening) giveUp(listening.error());
     net::Pool pool(*ring, net::Credentials::server(*keys, flags.name));
@@ -167,6 +162,7 @@ int run(RunFlags& flags) {
     log::info("serving name={} address={} disks={} {}", flags.name, mine.address.text, dirs.size(), versionText());
     ring->spawn(waitForEnd(signals, *ring, server, service, membership));
     ring->run();
+    monitor.stop(); // a disk that hangs keeps this process alive, and the next one needs the port
     log::info("stopped name={}", flags.name);
     // Everything on the disks is synced and closed by Service; what still asks the registry is let go.
     std::fflush(nullptr);
@@ -212,7 +208,9 @@ int start(int argc, char** argv) {
         f.common(r.common);
         f.option("--name", r.name, "Name of this server in the cluster (default: the name of the first disk's folder)");
         f.option("--advertise", r.advertise, net::kAdvertiseHelp);
-        f.option("--address-file", r.address_file, "File that gets the server's address when it listens");
+        f.option("--address-file", r.address_file,
+                 "File that gets the server's address when it listens; the server then does not wait for its first disk to be "
+                 "mounted");
         f.option("--monitor", r.monitor, net::kMonitorHelp);
         f.option("--class", r.disk_class, "Class of the disks, for policies");
         f.option("--ahead-mib", r.ahead_mib, "Space that is prepared ahead of need, MiB per disk");

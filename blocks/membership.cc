@@ -10,8 +10,12 @@ namespace skua::blocks {
 namespace {
 
 constexpr u64 kBeat = kSecond, kAnnounce = 5 * kSecond;
-constexpr u64 kAskGapNs = 50 * kMillisecond; // between two shards on average
+constexpr u64 kFormatWaitNs = 500 * kMillisecond; // for which a heartbeat waits for disks that write their FORMAT
+constexpr u64 kAskGapNs = 50 * kMillisecond;      // between two shards on average
 constexpr u32 kGarbageTogether = 1000, kFatesTogether = 1000;
+
+// The same request may succeed soon.
+bool passing(Code code) { return code == Code::Unavailable || code == Code::OutcomeUnknown || code == Code::Busy; }
 
 net::CallerLimits limitsOf(u64 total_ns) {
     net::CallerLimits l;
@@ -28,24 +32,28 @@ Membership::Membership(Ring& ring, net::Transport& transport, Service& service, 
       options_(std::move(options)),
       registry_(ring, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(3 * kSecond)),
       shards_(ring, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(10 * kSecond)),
-      offload_(ring, 1, "scrub") {
+      claim_(ring, options_.name, options_.address) {
     for (const auto& a : options_.registry) addresses_.push_back(net::Address{a});
 }
 
 void Membership::start() {
+    service_.onAdded([this] { tendNewDisks(); });
+    tendNewDisks();
     ring_.spawn(beat());
-    ring_.spawn(collectGarbage());
-    ring_.spawn(sweep());
-    repairing_.resize(service_.disks().size());
-    balancing_.resize(service_.disks().size());
     if (options_.repairs) ring_.spawn(repair());
-    for (const auto& disk : service_.disks()) scrubs_.push_back(loadScrubState(disk->disk.dir()));
-    for (std::size_t disk = 0; options_.scrub_ns && disk < scrubs_.size(); disk++) {
-        ring_.spawn(scrub(disk));
-        ring_.spawn(lookForMissing(disk));
-    }
-    for (std::size_t disk = 0; disk < service_.disks().size(); disk++)
+}
+
+void Membership::tendNewDisks() {
+    for (std::size_t disk = scrubs_.size(); disk < service_.disks().size(); disk++) {
+        scrubs_.emplace_back();
+        repairing_.emplace_back();
+        balancing_.emplace_back();
+        ring_.spawn(collectGarbage(disk));
+        ring_.spawn(sweep(disk));
+        if (options_.scrub_ns) ring_.spawn(beginScrub(disk));
         if (!service_.disks()[disk]->store->damage().empty()) ring_.spawn(reportMissing(disk));
+    }
+    announceAt_ = Monotonic{}; // the disk may have an older format
 }
 
 Task<> Membership::rest(u64 ns) {
@@ -96,13 +104,15 @@ void Membership::suspect(GroupId group) {
 Task<> Membership::beat() {
     static log::OncePerSecond often;
     u64 silent_since = 0;
+    // A server without a disk stays out of the map, so that a mistyped --dir leaves no trace there.
+    while (service_.disks().empty() && !stopping_.isSet()) co_await rest(kBeat / 10);
     while (!stopping_.isSet()) {
         Result<> done = Ok{};
         if (!registered_) done = co_await registerServer();
         if (done) co_await registerDisks();
         if (done) done = co_await heartbeat();
         if (done && ring_.now() >= announceAt_) co_await announce();
-        if (!done && !stopping_.isSet()) {
+        if (!done && !stopping_.isSet() && !nameTaken_) {
             if (silent_since == 0) silent_since = ring_.now().value;
             if (ring_.now().value > silent_since + 5 * kSecond && often.allow())
                 log::warn("registry error=\"{}\"{}", done.error().message(), often.skipped());
@@ -115,6 +125,13 @@ Task<> Membership::beat() {
 }
 
 Task<Result<>> Membership::registerServer() {
+    const auto free = co_await claim_.check<registry::GetMap>(registry_);
+    if (free || free.code() == Code::Exists) {
+        if (!free && !nameTaken_) log::error("server refused why=\"{}\"", free.error().detail);
+        nameTaken_ = !free;
+        service_.setTrouble("name", free ? "" : fmt::format("This server is refused, because {}.", free.error().detail));
+    }
+    CO_TRY_OK(free);
     registry::Register request;
     request.name = options_.name;
     request.role = registry::ServerRole::kBlocks;
@@ -133,8 +150,21 @@ Task<Result<>> Membership::registerServer() {
 }
 
 Task<> Membership::registerDisks() {
-    for (const auto& disk : service_.disks())
-        if (!disk->registered && disk->register_at <= ring_.now()) co_await registerDisk(*disk);
+    for (std::size_t i = 0; i < service_.disks().size(); i++) { // disks may be added meanwhile
+        Served& disk = *service_.disks()[i];
+        if (!disk.registered && !disk.changing && disk.register_at <= ring_.now()) co_await registerDisk(disk);
+    }
+    co_return co_await awaitFormats();
+}
+
+// Lets the next message to the registry say what the disks are writing now, unless they are slow.
+Task<> Membership::awaitFormats() {
+    const auto writes = [](const auto& disk) { return disk->changing && !disk->store->stalls(Access::kWrite); };
+    const u64 until = ring_.now().value + kFormatWaitNs;
+    for (u64 now = ring_.now().value; now < until && std::ranges::any_of(service_.disks(), writes); now = ring_.now().value) {
+        auto one = formatWritten_.wait(ring_, until - now);
+        (void)co_await one;
+    }
     co_return Ok{};
 }
 
@@ -156,8 +186,6 @@ Task<> Membership::registerDisk(Served& disk) {
     ask.disk_class = options_.disk_class;
     ask.capacity = info.capacity;
     const auto told = co_await registry_.mutate(kRegistryGroup, ask);
-    // A number given once is durable before anything is written under it.
-    Result<> kept = Ok{};
     // The disk has moved, or the registry has lost what it gave. Then the shards may have been restored from a backup, too: they
     // do not know files whose blocks they had confirmed, and name blocks that were erased since. Done again if it is interrupted.
     const bool anew = told && info.service.value != 0 && told->incarnation != info.incarnation;
@@ -165,25 +193,46 @@ Task<> Membership::registerDisk(Served& disk) {
         if (!disk.unsettling) ring_.spawn(unsettle(disk, told->incarnation));
         co_return Ok{};
     }
-    if (told && kept) kept = service_.setIdentity(disk, told->id, told->incarnation);
-    else if (!told) kept = told.error();
-    if (kept) {
-        if (anew)
-            for (std::size_t i = 0; i < service_.disks().size(); i++)
-                if (service_.disks()[i].get() == &disk) ring_.spawn(reportMissing(i));
+    if (!told) {
+        if (!passing(told.code())) disk.register_at = Monotonic{ring_.now().value + kMinute};
+        noteRegistration(disk, told.error());
+        co_return Ok{};
+    }
+    disk.state = told->state;
+    DiskFormat format = disk.disk.info();
+    format.service = told->id;
+    format.incarnation = told->incarnation;
+    ring_.spawn(keepIdentity(disk, format));
+    co_return Ok{};
+}
+
+// A number given once is durable before anything is written under it.
+Task<> Membership::keepIdentity(Served& disk, DiskFormat format) {
+    const DiskFormat before = disk.disk.info();
+    const Incarnation registration = incarnation_;
+    Result<> kept = Ok{};
+    if (format.service != before.service || format.incarnation != before.incarnation) {
+        kept = co_await service_.changeFormat(disk, format);
+        formatWritten_.pulse();
+    }
+    if (kept) disk.fenced = false;
+    if (kept && before.service.value != 0 && format.incarnation != before.incarnation)
+        for (std::size_t i = 0; i < service_.disks().size(); i++)
+            if (service_.disks()[i].get() == &disk) ring_.spawn(reportMissing(i));
+    if (registration == incarnation_) noteRegistration(disk, kept); // else the server has registered again, and so will the disk
+    co_return Ok{};
+}
+
+void Membership::noteRegistration(Served& disk, const Result<>& result) {
+    if (result) {
         if (!disk.refused.empty()) log::info("disk registered after all dir={}", disk.disk.dir());
         disk.registered = true;
         disk.refused.clear();
-        disk.state = told->state;
-        co_return Ok{};
+    } else if (!passing(result.code())) {
+        const std::string why = result.error().detail.empty() ? result.error().message() : result.error().detail;
+        if (why != disk.refused) log::error("disk not registered dir={} error=\"{}\"", disk.disk.dir(), why);
+        disk.refused = why;
     }
-    const Code code = kept.code();
-    if (code == Code::Unavailable || code == Code::OutcomeUnknown || code == Code::Busy) co_return Ok{}; // asked again soon
-    const std::string why = kept.error().detail.empty() ? kept.error().message() : kept.error().detail;
-    if (why != disk.refused) log::error("disk not registered dir={} error=\"{}\"", disk.disk.dir(), why);
-    disk.refused = why;
-    if (!told) disk.register_at = Monotonic{ring_.now().value + kMinute};
-    co_return Ok{};
 }
 
 Task<Result<>> Membership::heartbeat() {
@@ -196,7 +245,8 @@ Task<Result<>> Membership::heartbeat() {
         const DiskInfo info = service_.infoOf(*service_.disks()[i]);
         registry::DiskHint hint;
         hint.id = info.service;
-        hint.up = service_.disks()[i]->store->present();
+        const Store& store = *service_.disks()[i]->store;
+        hint.up = store.present() && !store.stalls(Access::kWrite);
         // Shards purge past versions for full disks, so a full disk must not look like one that refuses blocks.
         hint.free = service_.disks()[i]->takesBlocks() ? std::max<u64>(info.free, 1) : 0;
         hint.used = info.used;
@@ -208,6 +258,10 @@ Task<Result<>> Membership::heartbeat() {
     if (!reply) {
         // A registry that lost or replaced our row: tell it again who we are.
         if (reply.code() == Code::NotFound || reply.code() == Code::Stale) registered_ = false;
+        if (reply.code() == Code::Stale) {
+            log::warn("another process has registered under this server's name name={}", options_.name);
+            claim_.displaced();
+        }
         co_return reply.error();
     }
     if (reply->version > map_.version) co_await fetchMap();
@@ -227,16 +281,22 @@ Task<> Membership::announce() {
     announceAt_ = Monotonic{ring_.now().value + kAnnounce};
     if (!told) co_return Ok{};
     if (told->ready < kLevel) announceAt_ = Monotonic{}; // with the next heartbeat: others may wait for us
-    for (const auto& disk : service_.disks()) {
-        const u32 before = disk->disk.info().version;
-        const auto raised = disk->disk.raiseFormat(told->level);
-        if (!raised)
-            log::error("disk cannot follow the cluster's level dir={} error=\"{}\"", disk->disk.dir(), raised.error().message());
-        else if (disk->disk.info().version != before) log::info("disk dir={} format={}", disk->disk.dir(), told->level);
-    }
+    for (const auto& disk : service_.disks())
+        if (disk->disk.info().version < told->level && !disk->changing) ring_.spawn(raiseFormat(*disk, told->level));
+    co_await awaitFormats();
     const auto follows = [&](const auto& disk) { return disk->disk.info().version >= told->level; };
     const bool has_news = self.format < told->level && told->level <= kLevel && std::ranges::all_of(service_.disks(), follows);
     if (has_news) co_await announce();
+    co_return Ok{};
+}
+
+Task<> Membership::raiseFormat(Served& disk, u32 level) {
+    DiskFormat format = disk.disk.info();
+    format.version = level;
+    const auto raised = co_await service_.changeFormat(disk, format);
+    formatWritten_.pulse();
+    if (raised) log::info("disk dir={} format={}", disk.disk.dir(), level);
+    else log::error("disk cannot follow the cluster's level dir={} error=\"{}\"", disk.disk.dir(), raised.error().message());
     co_return Ok{};
 }
 
@@ -282,16 +342,15 @@ void Membership::look(const registry::ClusterMap& map) {
 
 // --- garbage: what shards say is not needed any more ------------------------------------------------------
 
-Task<> Membership::collectGarbage() {
+Task<> Membership::collectGarbage(std::size_t disk) {
     while (!stopping_.isSet()) {
         const u64 started = ring_.now().value;
-        for (u32 shard = 0; shard < map_.shards && !stopping_.isSet(); shard++)
-            for (std::size_t disk = 0; disk < service_.disks().size() && !stopping_.isSet(); disk++) {
-                if (!mayErase(disk)) continue;
-                const ShardId id{static_cast<u16>(shard)};
-                bool more = true;
-                while (more && !stopping_.isSet()) more = co_await garbageOf(id, disk);
-            }
+        for (u32 shard = 0; shard < map_.shards && !stopping_.isSet(); shard++) {
+            if (!mayErase(disk)) break;
+            const ShardId id{static_cast<u16>(shard)};
+            bool more = true;
+            while (more && !stopping_.isSet()) more = co_await garbageOf(id, disk);
+        }
         // Hundreds of idle shards are asked less often each: what a shard has for us is not urgent.
         const u64 usual = std::max(map_.local ? 2 * kSecond : 10 * kSecond, map_.shards * kAskGapNs);
         const u64 round = options_.garbage_ns ? options_.garbage_ns : usual;
@@ -333,7 +392,7 @@ Task<bool> Membership::garbageOf(ShardId shard, std::size_t disk) {
 
 // --- the sweep: blocks whose writer may have died before the commit ------------------------------------------
 
-Task<> Membership::sweep() {
+Task<> Membership::sweep(std::size_t disk) {
     for (bool more = false; !stopping_.isSet();) {
         const u64 usual = map_.local ? 5 * kSecond : 10 * kSecond, wanted = options_.sweep_ns ? options_.sweep_ns : usual;
         const u64 pause = more ? kMillisecond : wanted;
@@ -342,22 +401,20 @@ Task<> Membership::sweep() {
         if (map_.shards == 0) continue;
         const u64 first = options_.first_ask_ns.value_or(map_.local ? 15 * kSecond : kMinute);
         const u64 again = options_.ask_again_ns ? options_.ask_again_ns : map_.local ? kMinute : 10 * kMinute;
-        for (std::size_t disk = 0; disk < service_.disks().size() && !stopping_.isSet(); disk++) {
-            if (!mayErase(disk)) continue;
-            std::map<u16, std::vector<BlockId>> by_shard;
-            const std::vector<BlockId> due = service_.disks()[disk]->store->toAsk(first, again, 16 * kFatesTogether);
-            more = more || due.size() == 16 * kFatesTogether;
-            for (const BlockId& id : due) by_shard[id.content.shard().value].push_back(id);
-            for (auto& [shard, blocks] : by_shard) {
-                if (shard >= map_.shards) continue; // without a shard's word nothing is erased
-                for (std::size_t from = 0; from < blocks.size(); from += kFatesTogether) {
-                    const auto begin = blocks.begin() + static_cast<std::ptrdiff_t>(from);
-                    const auto end =
-                        blocks.begin() + static_cast<std::ptrdiff_t>(std::min<std::size_t>(blocks.size(), from + kFatesTogether));
-                    std::vector<BlockId> some(begin, end);
-                    const ShardId id{shard};
-                    co_await ask(id, disk, std::move(some));
-                }
+        if (!mayErase(disk) || stopping_.isSet()) continue;
+        std::map<u16, std::vector<BlockId>> by_shard;
+        const std::vector<BlockId> due = service_.disks()[disk]->store->toAsk(first, again, 16 * kFatesTogether);
+        more = due.size() == 16 * kFatesTogether;
+        for (const BlockId& id : due) by_shard[id.content.shard().value].push_back(id);
+        for (auto& [shard, blocks] : by_shard) {
+            if (shard >= map_.shards) continue; // without a shard's word nothing is erased
+            for (std::size_t from = 0; from < blocks.size(); from += kFatesTogether) {
+                const auto begin = blocks.begin() + static_cast<std::ptrdiff_t>(from);
+                const auto end =
+                    blocks.begin() + static_cast<std::ptrdiff_t>(std::min<std::size_t>(blocks.size(), from + kFatesTogether));
+                std::vector<BlockId> some(begin, end);
+                const ShardId id{shard};
+                co_await ask(id, disk, std::move(some));
             }
         }
     }

@@ -3,13 +3,15 @@
 //
 //   start: Register ─► RegisterDisk each ─► durable identity ─► every second: Heartbeat ─► newer map?
 //
-// A disk that the registry refuses is asked about again once a minute; the others serve.
+// A disk that the registry refuses is asked about again once a minute; the others serve. Each disk has its own tasks for
+// garbage, sweep and scrub, and the shared tasks never wait long for a disk, so a disk that hangs delays no other.
 //
 // While the registry is away everything goes on with what the disks' FORMAT says and the last map. Erasing
 // comes from shards alone: their garbage rows, and the answer `dead` to Fate. Its tasks are roots of the
 // ring and live until the process ends.
 #pragma once
 
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
@@ -17,8 +19,8 @@
 #include "blocks/balance.h"
 #include "blocks/scrub_state.h"
 #include "blocks/service.h"
-#include "core/async/offload.h"
 #include "core/net/group_caller.h"
+#include "core/net/name_claim.h"
 #include "registry/messages.h"
 #include "shard/messages.h"
 
@@ -58,20 +60,26 @@ private:
     net::Address addressOf(ServerId server) override;
     void suspect(GroupId group) override;
 
-    Task<> beat(); // registers, then heartbeats for ever
+    void tendNewDisks(); // starts the tasks of the disks that have none yet
+    Task<> beat();       // registers, then heartbeats for ever
     Task<Result<>> registerServer();
     Task<> registerDisks();
     Task<> registerDisk(Served& disk);
+    Task<> keepIdentity(Served& disk, DiskFormat format);
+    void noteRegistration(Served& disk, const Result<>& result);
+    Task<> raiseFormat(Served& disk, u32 level);
+    Task<> awaitFormats();
     Task<> unsettle(Served& disk, Incarnation incarnation);
     Task<Result<>> heartbeat();
     Task<> announce();
     Task<> fetchMap();
     void look(const registry::ClusterMap& map);
-    Task<> collectGarbage();
+    Task<> collectGarbage(std::size_t disk);
     Task<bool> garbageOf(ShardId shard, std::size_t disk); // true: there is more
-    Task<> sweep();
+    Task<> sweep(std::size_t disk);
     Task<> ask(ShardId shard, std::size_t disk, std::vector<BlockId> blocks);
     // membership_scrub.cc
+    Task<> beginScrub(std::size_t disk);
     Task<> scrub(std::size_t disk);
     Task<> scrubNext(std::size_t disk);
     u64 paceOf(std::size_t disk) const;
@@ -131,20 +139,20 @@ private:
     std::map<u32, net::Address> servers_; // by id
     ServerId server_;
     Incarnation incarnation_;
-    bool registered_ = false;
+    bool registered_ = false, nameTaken_ = false;
     Monotonic announceAt_;
-    Event stopping_;
-    std::vector<Repairing> repairing_; // by disk
+    net::NameClaim claim_;
+    Event stopping_, formatWritten_;
+    std::deque<Repairing> repairing_;  // by disk
     std::map<u16, Reserved> reserved_; // by shard
     Event repaired_;
-    Event workIsLikely_;               // a disk has died or is being drained: ends the pause of repair()
-    std::vector<Balancing> balancing_; // by disk
+    Event workIsLikely_;              // a disk has died or is being drained: ends the pause of repair()
+    std::deque<Balancing> balancing_; // by disk
     Monotonic fillsAt_;
-    u64 idle_ = 0;                   // ns; grows while no block may move
-    std::vector<ScrubState> scrubs_; // by disk
-    u64 missing_ = 0;                // blocks that were found to be missing
-    Offload offload_;
-    u32 nextMoved_ = 0; // the shard that is asked next for blocks to move
+    u64 idle_ = 0;                  // ns; grows while no block may move
+    std::deque<ScrubState> scrubs_; // by disk
+    u64 missing_ = 0;               // blocks that were found to be missing
+    u32 nextMoved_ = 0;             // the shard that is asked next for blocks to move
 };
 
 } // namespace skua::blocks

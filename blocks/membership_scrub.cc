@@ -13,6 +13,19 @@ bool passes(Code code) { return code == Code::Unavailable || code == Code::Busy 
 
 } // namespace
 
+Task<> Membership::beginScrub(std::size_t disk) {
+    Served& d = *service_.disks()[disk];
+    ScrubState state;
+    auto job = d.store->io().run(Access::kRead, [&] {
+        state = loadScrubState(d.disk.dir());
+        return Ok{};
+    });
+    (void)co_await std::move(job);
+    scrubs_[disk] = state;
+    ring_.spawn(lookForMissing(disk));
+    co_return co_await scrub(disk);
+}
+
 // Each disk is read once in scrub_ns, one block at a time, at an even pace. It continues where it was before a restart.
 Task<> Membership::scrub(std::size_t disk) {
     Served& d = *service_.disks()[disk];
@@ -34,9 +47,8 @@ Task<> Membership::scrub(std::size_t disk) {
         if (ring_.now().value >= save_at && !(saved == scrubs_[disk]) && d.store->present()) {
             save_at = ring_.now().value + options_.save_scrub_ns;
             saved = scrubs_[disk];
-            Result<> done = Ok{};
-            auto job = offload_.run([&] { done = saveScrubState(d.disk.dir(), saved); });
-            co_await job;
+            auto job = d.store->io().run(Access::kWrite, [&] { return saveScrubState(d.disk.dir(), saved); });
+            const auto done = co_await std::move(job);
             if (!done) log::warn("progress of the scrub not saved dir={} error=\"{}\"", d.disk.dir(), done.error().message());
         }
         const u64 now = ring_.now().value, next = std::min(read_at, recheck_at);

@@ -1,6 +1,7 @@
 #include "blocks/service.h"
 
 #include <fmt/format.h>
+#include "core/base/descriptors.h"
 #include "core/base/log.h"
 #include "core/data/receipt.h"
 #include "core/net/rights.h"
@@ -10,25 +11,71 @@ namespace skua::blocks {
 
 static_assert(wire::Tags<Request>::unique && wire::Tags<Request>::complete);
 
+namespace {
+
+template <class R, class... Others>
+constexpr bool kIsAmong = (std::is_same_v<R, Others> || ...);
+
+template <class R>
+constexpr std::optional<Access> accessOf() {
+    if (kIsAmong<R, OpenBlock, Piece, FinishBlock, WriteBlock, RebuildBlock>) return Access::kWrite;
+    if (kIsAmong<R, ReadBlock, ListBlocks, VerifyBlocks>) return Access::kRead;
+    return std::nullopt;
+}
+
+// True: the disk stalls, and the request has been answered.
+bool refuseIfStalled(const Served& disk, const Served::Unanswered& request) {
+    if (!request.needs || !disk.store->stalls(*request.needs)) return false;
+    request.reply->fail(Error(Code::Unavailable, fmt::format("the disk {} does not respond", disk.disk.dir())));
+    return true;
+}
+
+} // namespace
+
 Service::Service(Ring& ring, const net::Keys& keys)
     : ring_(ring), keys_(keys), readKeyKey_(keys.readKeyKey()), pieces_(kMaxPiece, 128) {}
 
 Service::~Service() { CHECK(tasks_.running() == 0); }
 
-Result<> Service::add(Disk disk, StoreOptions options) {
+Result<std::unique_ptr<Served>> Service::load(Disk disk, StoreOptions options) {
     options.capacity = disk.info().capacity;
     options.segment = disk.info().segment;
     options.new_disk = disk.info().service == BlockServiceId{};
     const MacKey key = keys_.receiptKey(disk.info().service);
     auto served = std::make_unique<Served>(std::move(disk), key, ring_);
     served->store = std::make_unique<Store>(ring_, served->disk.dir(), options, pieces_);
-    TRY_OK(served->store->start());
+    TRY_OK(served->store->prepare());
+    return served;
+}
+
+void Service::add(std::unique_ptr<Served> served) {
+    served->store->onStall([&disk = *served] {
+        for (const Served::Unanswered& request : disk.unanswered) refuseIfStalled(disk, request);
+    });
+    served->store->begin();
     DiskInfo info;
     served->store->fillInfo(info);
     log::info("opened dir={} service={} blocks={} used={} free={} unsettled={} bad={}", info.path,
               served->disk.info().service.value, info.blocks, info.used, info.free, info.unsettled, info.bad);
     disks_.push_back(std::move(served));
+    if (onAdded_) onAdded_();
+}
+
+Result<> Service::add(Disk disk, StoreOptions options) {
+    TRY(auto served, load(std::move(disk), options));
+    add(std::move(served));
     return Ok{};
+}
+
+Task<Result<>> Service::changeFormat(Served& disk, DiskFormat format) {
+    CHECK(!std::exchange(disk.changing, true));
+    auto job = disk.store->io().run(Access::kWrite, [&] { return disk.disk.write(format); });
+    const auto written = co_await std::move(job);
+    disk.changing = false;
+    CO_TRY_OK(written);
+    disk.disk.adopt(format);
+    disk.receipt_key = keys_.receiptKey(format.service);
+    co_return Ok{};
 }
 
 Result<> Service::setIdentity(Served& disk, BlockServiceId service, Incarnation incarnation) {
@@ -40,12 +87,38 @@ Result<> Service::setIdentity(Served& disk, BlockServiceId service, Incarnation 
 
 Task<> Service::stop() {
     stopping_ = true;
-    co_await tasks_.all();
-    for (u32 i = 0; i < kMaxRebuilds; i++) { // those under way end with their next piece
-        auto ended = rebuilds_.acquire();
-        co_await ended;
+    for (std::size_t i = 0; i < disks_.size(); i++) tasks_.spawn(stopDisk(*disks_[i]));
+    co_return co_await tasks_.all();
+}
+
+Task<> Service::stopDisk(Served& disk) {
+    co_await disk.requests.all();
+    for (u32 i = 0; i < kMaxRebuildsOfDisk; i++) { // those under way end with their next piece
+        co_await disk.rebuilds.acquire();
     }
-    for (auto& d : disks_) co_await d->store->stop();
+    co_return co_await disk.store->stop();
+}
+
+Task<> Service::leave(u64 limit_ns) {
+    stopping_ = true;
+    for (const auto& disk : disks_) tasks_.spawn(closeDisk(*disk));
+    const auto responds = [](const Served* disk) { return !disk->store->stalls(Access::kWrite); };
+    const u64 until = ring_.now().value + limit_ns;
+    for (u64 now = ring_.now().value; std::ranges::any_of(closing_, responds) && now < until; now = ring_.now().value) {
+        auto one = closed_.wait(ring_, until - now);
+        (void)co_await one;
+    }
+    for (const Served* disk : closing_) log::error("disk not closed, because it does not respond dir={}", disk->disk.dir());
+    co_return Ok{};
+}
+
+Task<> Service::closeDisk(Served& disk) {
+    closing_.push_back(&disk);
+    co_await stopDisk(disk);
+    co_await disk.store->close();
+    disk.disk.unlock();
+    std::erase(closing_, &disk);
+    closed_.pulse();
     co_return Ok{};
 }
 
@@ -86,8 +159,11 @@ void Service::setTrouble(const std::string& what, std::string text) {
 std::vector<std::string> Service::troubles() const {
     std::vector<std::string> all;
     for (const auto& [_, text] : troubles_) all.push_back(text);
+    if (std::string text = descriptorTrouble(); !text.empty()) all.push_back(std::move(text));
     for (const auto& d : disks_) {
         const std::string& dir = d->disk.dir();
+        if (d->store->stalls(Access::kWrite))
+            all.push_back(fmt::format("The disk {} does not respond, so it takes no new blocks. Check it (dmesg).", dir));
         if (!d->refused.empty())
             all.push_back(
                 fmt::format("The registry refuses the disk {}: {}. It takes no new blocks; its old ones can be read while the "
@@ -118,34 +194,44 @@ bool wholePages(const Buffer& payload, const std::vector<u64>& sums) {
 void Service::request(const net::Peer& peer, net::Reply reply, net::Message&& message) {
     if (message.kind != net::Kind::kBlocks) return reply.fail(Error(Code::Invalid, "this is a block service"));
     if (stopping_) return reply.fail(Error(Code::Unavailable, "stopping"));
-    if (held_ >= kMaxHeldRequests) return reply.fail(Error(Code::Busy, "too many requests are being worked on"));
     Request request;
     if (!wire::decode(message.body, request)) return reply.fail(Error(Code::Invalid, "the request does not decode"));
     const bool of_clients =
         net::isOneOf<OpenBlock, Piece, FinishBlock, WriteBlock, DropBlock, ReadBlock, HaveBlocks, Info, Troubles>(message.body);
     if (peer.role != net::Role::kServer && !of_clients) return reply.fail(net::needsClusterKey());
-    std::visit([&](auto& r) { tasks_.spawn(serve(std::move(r), peer, std::move(message.payload), std::move(reply))); }, request);
+    const auto begin = [&](auto& r) {
+        const auto named = diskOf(r.service);
+        Served* const disk = named ? *named : nullptr;
+        (disk ? disk->requests : tasks_).spawn(serve(disk, std::move(r), peer, std::move(message.payload), std::move(reply)));
+    };
+    std::visit(begin, request);
 }
 
 template <class R>
-Task<> Service::serve(R request, net::Peer peer, Buffer payload, net::Reply reply) {
+Task<> Service::serve(Served* disk, R request, net::Peer peer, Buffer payload, net::Reply reply) {
     const u64 bytes = payload.size();
-    const auto named = diskOf(request.service);
-    Served* const disk = named ? *named : nullptr; // disks stay until the end
-    if (bytes > 0 && disk && disk->held_bytes + bytes > kMaxHeldBytes / disks_.size()) {
-        reply.fail(Error(Code::Busy, "too many pieces wait for this disk"));
-        co_return Ok{};
+    std::list<Served::Unanswered>::iterator listed;
+    if (disk) {
+        const Served::Unanswered mine{&reply, accessOf<R>()};
+        if (refuseIfStalled(*disk, mine)) co_return Ok{};
+        if ((bytes > 0 && disk->held_bytes + bytes > kMaxHeldBytes / disks_.size()) ||
+            (mine.needs && disk->unanswered.size() >= kMaxHeldRequests / disks_.size())) {
+            reply.fail(Error(Code::Busy, "too many requests wait for this disk"));
+            co_return Ok{};
+        }
+        disk->held_bytes += bytes;
+        listed = disk->unanswered.insert(disk->unanswered.end(), mine);
+        if (peer.role != net::Role::kServer) disk->background.clientCame();
     }
-    if (disk) disk->held_bytes += bytes;
-    if (disk && peer.role != net::Role::kServer) disk->background.clientCame();
-    held_++;
     Call call;
     call.peer = std::move(peer);
     call.in = std::move(payload);
     call.reply = &reply;
     auto answer = co_await handle(std::move(request), call);
-    if (disk) disk->held_bytes -= bytes;
-    held_--;
+    if (disk) {
+        disk->held_bytes -= bytes;
+        disk->unanswered.erase(listed);
+    }
     if (answer) {
         net::Message message;
         message.kind = net::Kind::kBlocks;

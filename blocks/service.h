@@ -1,11 +1,13 @@
 // Service: the requests of messages.h, for all disks of this process.
 //
 // Each request is one file in ops/: a member template handle<Request>(), a coroutine that asks the disk's
-// Store. What arrives is bounded: kMaxHeldBytes of payloads over all connections, an equal share for each disk (a hung
-// one fills its own), then Busy. Everything on
-// the ring's thread.
+// Store. What arrives is bounded: kMaxHeldRequests, and kMaxHeldBytes of payloads, over all connections. Each disk has an equal
+// share; beyond it the answer is Busy. The requests for a disk that stalls get Unavailable, also those that wait already: a
+// connection with too many unanswered requests is not read, and it carries the requests for the other disks too.
+// Everything runs on the ring's thread.
 #pragma once
 
+#include <list>
 #include <map>
 #include <memory>
 #include <string>
@@ -22,7 +24,7 @@ namespace skua::blocks {
 
 inline constexpr u64 kMaxHeldBytes = 256u << 20; // payloads of requests that are being worked on
 inline constexpr u32 kMaxHeldRequests = 16'384;
-inline constexpr u32 kMaxRebuilds = 16, kMaxRebuildsOfDisk = 4; // at a time; each holds a piece of every source
+inline constexpr u32 kMaxRebuilds = 16, kMaxRebuildsOfDisk = 4; // the first: that hold a piece of every source
 
 // One disk of this process.
 struct Served {
@@ -39,10 +41,18 @@ struct Served {
     std::string refused;   // why the registry does not take it; empty: it did not say so
     Monotonic register_at; // again
     u64 held_bytes = 0;    // payloads of its requests
+    struct Unanswered {
+        net::Reply* reply;
+        std::optional<Access> needs; // none: it is answered from memory
+    };
+    std::list<Unanswered> unanswered;
+    TaskGroup requests;
+    bool changing = false; // its FORMAT is being written
     Background background;
     Semaphore rebuilds{kMaxRebuildsOfDisk}; // so that a disk that hangs does not hold up the others
     bool takesBlocks() const {
-        return !fenced && refused.empty() && state == registry::DiskState::kUp && !store->readOnly() && store->present();
+        return !fenced && refused.empty() && state == registry::DiskState::kUp && !store->readOnly() && store->present() &&
+               !store->stalls(Access::kWrite);
     }
 };
 
@@ -51,13 +61,24 @@ public:
     Service(Ring& ring, const net::Keys& keys);
     ~Service();
 
-    // Blocks while the index is read. `options`' capacity and segment are the disk's.
-    Result<> add(Disk disk, StoreOptions options);
-    // The registry's answer: durable on the disk before anything is done under it.
+    // Reads the index. It blocks, and may run on any thread. `options`' capacity and segment are the disk's.
+    Result<std::unique_ptr<Served>> load(Disk disk, StoreOptions options);
+    // The disk is served from now on, and stays in disks() until the end.
+    void add(std::unique_ptr<Served> disk);
+    Result<> add(Disk disk, StoreOptions options); // both
+    // Called after each add().
+    void onAdded(std::function<void()> told) { onAdded_ = std::move(told); }
+    // Writes the disk's FORMAT on a thread of that disk; info() changes when it is durable. `disk.changing` must be false.
+    Task<Result<>> changeFormat(Served& disk, DiskFormat format);
+    // The same for tools that have no registry. It blocks.
     Result<> setIdentity(Served& disk, BlockServiceId service, Incarnation incarnation);
     // For RebuildBlock, which reads from other services. Outlives this.
     void setTransport(net::Transport& transport) { transport_ = &transport; }
     Task<> stop(); // after the server's
+    // Instead of stop(), for a process that ends right afterwards. It closes and unlocks the disks, and gives up on those that
+    // take longer than the limit: the kernel keeps a process and its locks until its last thread has returned from a disk that
+    // hangs.
+    Task<> leave(u64 limit_ns);
 
     void request(const net::Peer& peer, net::Reply reply, net::Message&& message) override;
 
@@ -86,7 +107,9 @@ public:
 
 private:
     template <class R>
-    Task<> serve(R request, net::Peer peer, Buffer payload, net::Reply reply);
+    Task<> serve(Served* disk, R request, net::Peer peer, Buffer payload, net::Reply reply);
+    static Task<> stopDisk(Served& disk);
+    Task<> closeDisk(Served& disk);
 
     Ring& ring_;
     const net::Keys keys_;
@@ -96,7 +119,9 @@ private:
     BufferPool pieces_;
     std::vector<std::unique_ptr<Served>> disks_;
     std::map<std::string, std::string> troubles_;
-    u32 held_ = 0;
+    std::function<void()> onAdded_;
+    std::vector<const Served*> closing_;
+    Event closed_;
     bool stopping_ = false;
     TaskGroup tasks_;
 };

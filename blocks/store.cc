@@ -20,24 +20,31 @@ constexpr u32 kErrorsPerMinute = 3;
 
 } // namespace
 
-Store::SegmentFile::~SegmentFile() {
-    if (fd >= 0) ::close(fd);
-}
-
 Store::Store(Ring& ring, std::string dir, StoreOptions options, BufferPool& pieces)
     : ring_(ring),
       dir_(std::move(dir)),
       options_(options),
       pieces_(pieces),
-      offload_(ring, 3, "disk"),
+      io_(ring),
       slots_(options.segment),
       writes_(options.max_writes),
       reads_(options.max_reads) {}
 
-Store::~Store() { CHECK(tasks_.running() == 0); }
+Store::~Store() {
+    CHECK(tasks_.running() == 0);
+    if (segmentFolder_ >= 0) ::close(segmentFolder_);
+}
 
 Result<> Store::start() {
+    TRY_OK(prepare());
+    begin();
+    return Ok{};
+}
+
+Result<> Store::prepare() {
+    if (!options_.only_disk) TRY_OK(io_.start());
     TRY_OK(durable::makeFolders(dir_ + "/segments"));
+    TRY_OK(openSegmentFolder());
     // Where O_DIRECT is refused (some file systems in containers) everything works, a little slower.
     const int probe = ::open((dir_ + "/FORMAT").c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
     if (probe < 0 && errno == EINVAL) {
@@ -45,26 +52,32 @@ Result<> Store::start() {
         log::warn("no O_DIRECT dir={}: buffered writes with fdatasync", dir_);
     }
     if (probe >= 0) ::close(probe);
-    TRY(index_, Index::open(dir_, options_.new_disk ? Index::For::kNewDisk : Index::For::kServing));
+    TRY(index_, Index::open(dir_, options_.new_disk ? Index::For::kNewDisk : Index::For::kServing, options_.open_index_files));
     if (lostRows()) noteDamage("its index has lost rows: " + index_->damage());
     TRY_OK(load());
     struct statvfs space{};
     if (::statvfs(dir_.c_str(), &space) == 0) fileSystemFree_ = static_cast<u64>(space.f_bavail) * space.f_frsize;
+    return Ok{};
+}
+
+void Store::begin() {
     started_ = true;
     tasks_.spawn(maintain());
     tasks_.spawn(fill());
     tasks_.spawn(returnSpareSpace());
     tasks_.spawn(compactSmallBlocks());
-    return Ok{};
 }
 
 Result<> Store::load() {
+    std::map<u32, bool> has_file; // by segment
     Index::Loader loader;
     loader.segment = [&](u32 segment, const SegmentRow& row) -> Result<> {
         const auto size_class = classWith(row.slot_data);
         if (!size_class || segment == 0) return Error(Code::Corrupt, "index: a segment of an unknown class");
-        TRY(const u64 occupied, openSegmentIfThere(segment));
-        slots_.addSegment(segment, *size_class, occupied);
+        TRY(const auto occupied, loadSegment(segment));
+        has_file[segment] = occupied.has_value();
+        lastSegment_ = std::max(lastSegment_, segment);
+        slots_.addSegment(segment, *size_class, occupied.value_or(0));
         return Ok{};
     };
     loader.block = [&](const BlockId& id, const BlockRow& row) -> Result<> {
@@ -82,7 +95,7 @@ Result<> Store::load() {
             return Error(Code::Corrupt, "index: a block is longer than its slot");
         }
         if (row.segment != 0) slots_.setBacked(place, storedBytes(row.length));
-        const bool bad = row.bad || (row.segment != 0 && files_.at(row.segment)->fd < 0);
+        const bool bad = row.bad || (row.segment != 0 && !has_file.at(row.segment));
         blocks_[id] = Entry{place, row.length, row.sum, bad};
         usedBytes_ += row.length;
         if (bad) bad_.insert(id);
@@ -94,18 +107,18 @@ Result<> Store::load() {
     };
     TRY_OK(index_->load(loader));
     erasedSmallBytes_ = std::max(index_->smallFileBytes(), smallBytes_) - smallBytes_;
-    return removeUnusedSegment();
+    return removeUnusedSegment(has_file);
 }
 
 // A file without a row was being made or given back when the process ended. One is removed. More of them are left alone: a file
 // system that forgot what was removed may have brought them back, but the index may also be an older copy that does not know
 // them.
-Result<> Store::removeUnusedSegment() {
+Result<> Store::removeUnusedSegment(const std::map<u32, bool>& known) {
     std::vector<std::filesystem::path> unused;
     std::error_code error;
     for (const auto& entry : std::filesystem::directory_iterator(dir_ + "/segments", error)) {
         const u32 n = static_cast<u32>(std::strtoul(entry.path().filename().c_str(), nullptr, 10));
-        if (!files_.contains(n)) unused.push_back(entry.path());
+        if (!known.contains(n)) unused.push_back(entry.path());
         lastSegment_ = std::max(lastSegment_, n);
     }
     if (error) return Error(fromErrno(error.value()), fmt::format("{}/segments cannot be read: {}", dir_, error.message()));
@@ -126,14 +139,16 @@ Result<> Store::removeUnusedSegment() {
 }
 
 // Without the file its blocks are bad, until a start finds it again.
-Result<u64> Store::openSegmentIfThere(u32 segment) {
-    const auto opened = openSegment(segment);
-    if (opened) return *opened;
-    if (opened.code() != Code::NotFound && opened.code() != Code::Corrupt && opened.code() != Code::Io) return opened.error();
-    noteDamage(opened.error().detail);
-    files_.try_emplace(segment, std::make_unique<SegmentFile>());
-    lastSegment_ = std::max(lastSegment_, segment);
-    return u64{0};
+Result<std::optional<u64>> Store::loadSegment(u32 segment) {
+    const auto file = examineSegment(segment);
+    if (!file) {
+        if (file.code() != Code::NotFound && file.code() != Code::Io) return file.error();
+        noteDamage(file.error().detail);
+        return std::optional<u64>();
+    }
+    if (static_cast<u64>(file->st_size) >= options_.segment) return std::optional(static_cast<u64>(file->st_blocks) * S_BLKSIZE);
+    noteDamage(fmt::format("{} has become shorter", segmentPath(segment)));
+    return std::optional<u64>(0);
 }
 
 void Store::noteDamage(const std::string& what) {
@@ -144,27 +159,6 @@ void Store::noteDamage(const std::string& what) {
             "The disk {} is damaged: {}. Undamaged blocks can be read, but it takes no new ones; nothing was removed. Restore "
             "its folder from a backup, or replace the disk.",
             dir_, what);
-}
-
-std::string Store::segmentPath(u32 segment) const { return fmt::format("{}/segments/{:06}", dir_, segment); }
-
-Result<u64> Store::openSegment(u32 segment) {
-    const std::string path = segmentPath(segment);
-    const int flags = O_RDWR | O_CLOEXEC | (direct_ ? O_DIRECT : 0);
-    const int fd = ::open(path.c_str(), flags);
-    if (fd < 0) {
-        const int e = errno;
-        const bool passing = e == EMFILE || e == ENFILE || e == ENOMEM; // says nothing about the disk
-        return Error(passing ? Code::Unavailable : fromErrno(e), fmt::format("{} cannot be opened: {}", path, std::strerror(e)));
-    }
-    auto file = std::make_unique<SegmentFile>();
-    file->fd = fd;
-    files_[segment] = std::move(file);
-    struct stat at{};
-    if (::fstat(fd, &at) < 0 || static_cast<u64>(at.st_size) < options_.segment)
-        return Error(Code::Corrupt, fmt::format("{} has become shorter", path));
-    lastSegment_ = std::max(lastSegment_, segment);
-    return static_cast<u64>(at.st_blocks) * S_BLKSIZE;
 }
 
 Task<> Store::stop() {
@@ -179,6 +173,16 @@ Task<> Store::stop() {
     co_return Ok{};
 }
 
+Task<> Store::close() {
+    auto closed = io_.close([this] { index_->close(); });
+    co_return co_await std::move(closed);
+}
+
+bool Store::stalls(Access access) const {
+    // A write may have to wait for a read, for example of its file's inode.
+    return !options_.only_disk && std::max(io_.waitedNs(access), io_.waitedNs(Access::kRead)) >= options_.stall_ns;
+}
+
 // Once a second: how full the file system is, and open blocks that nothing was heard of.
 Task<> Store::maintain() {
     constexpr u64 kSlept = 30 * kSecond; // between two turns: the machine slept, and the disk had no chance to answer
@@ -191,7 +195,10 @@ Task<> Store::maintain() {
         const bool slept = now.value - std::exchange(last, now).value > kSlept;
         if (answered_ == Monotonic{} || (slept && present_)) answered_ = now;
         if (!std::exchange(looking_, true)) tasks_.spawn(lookAtDisk()); // on a disk that hangs it never returns
-        const bool answers = now.value < answered_.value + options_.silent_ns;
+        io_.tick();
+        if (onStall_ && stalls(Access::kWrite)) onStall_();
+        const u64 waited = std::max(io_.waitedNs(Access::kRead), io_.waitedNs(Access::kWrite));
+        const bool answers = now.value < answered_.value + options_.silent_ns && waited < options_.silent_ns;
         if ((mounted_ && answers) != present_) {
             present_ = mounted_ && answers;
             if (present_) log::info("disk is back dir={}", dir_);
@@ -222,11 +229,12 @@ bool canRead(const std::string& path) {
 Task<> Store::lookAtDisk() {
     struct statvfs space{};
     bool mounted = false, reads = false;
-    auto job = offload_.run([&] {
+    auto job = io_.run(Access::kRead, [&] {
         mounted = ::statvfs(dir_.c_str(), &space) == 0 && ::access((dir_ + "/FORMAT").c_str(), F_OK) == 0;
         reads = mounted && canRead(dir_ + "/FORMAT");
+        return Ok{};
     });
-    co_await job;
+    (void)co_await std::move(job);
     if (mounted) fileSystemFree_ = static_cast<u64>(space.f_bavail) * space.f_frsize;
     mounted_ = mounted;
     if (reads) answered_ = ring_.now();
@@ -275,10 +283,9 @@ Task<> Store::commitLoop() {
             group.push_back(c);
             std::move(c->changes.begin(), c->changes.end(), std::back_inserter(changes));
         }
-        Result<> result = Ok{};
-        auto job = offload_.run([&] { result = index_->commit(changes); });
-        co_await job;
-        if (!result) {
+        auto job = io_.run(Access::kWrite, [&] { return index_->commit(changes); });
+        const Result<> result = co_await std::move(job);
+        if (!result && !io_.closed()) {
             noteTrouble("index failed", result.error());
             becomeReadOnly("the index cannot be written");
         }

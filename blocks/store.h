@@ -10,7 +10,7 @@
 // row to the index (one synced batch for several blocks): the row is the publication. A crash at any
 // moment leaves a whole block or a free slot. start() reads the index and nothing else.
 //
-// Everything on the ring's thread; what blocks goes to a few threads of the disk's own, so that a slow
+// Everything runs on the ring's thread, and only DiskIo touches the disk, so that a slow
 // disk is slow alone. I/O errors count against the disk: 3 in a minute, a failed sync or a failed index
 // make it read-only.
 //
@@ -18,16 +18,17 @@
 // taken: a slot that seems free may hold a block whose row was lost.
 #pragma once
 
+#include <sys/stat.h>
 #include <array>
 #include <deque>
 #include <map>
 #include <memory>
 #include <set>
 #include <unordered_map>
+#include "blocks/disk_io.h"
 #include "blocks/index.h"
 #include "blocks/slots.h"
 #include "core/async/buffer.h"
-#include "core/async/offload.h"
 #include "core/async/ring.h"
 #include "core/async/sync.h"
 #include "core/data/checksum.h"
@@ -45,7 +46,11 @@ struct StoreOptions {
     u64 quiet_ns = kSecond;              // a disk is idle after so long without a request
     u64 compact_ns = 20 * kSecond;       // the shortest pause between two compactions of small blocks
     bool new_disk = true;                // its index is made if it is not there
-    u64 silent_ns = kMinute;             // a disk that cannot be read for so long counts as missing
+    u64 silent_ns = kMinute;             // a disk that cannot be read, or hangs, for so long counts as missing
+    bool only_disk = true;               // of its process: no other disk needs protection from it
+    u64 stall_ns = 5 * kSecond;          // see stalls()
+    u32 open_segments = 64;              // files that stay open; more only while they are in use
+    u32 open_index_files = Index::kOpenFiles;
 };
 
 class Store {
@@ -69,8 +74,11 @@ public:
     ~Store(); // after stop()
     Store(const Store&) = delete;
 
-    Result<> start(); // blocks; then the tasks run on the ring
-    Task<> stop();    // nothing may be under way any more but what it waits for
+    Result<> prepare(); // reads the index; it blocks, and may run on any thread
+    void begin();       // after prepare(): starts the tasks on the ring
+    Result<> start();   // both
+    Task<> stop();      // nothing may be under way any more but what it waits for
+    Task<> close();     // after stop(): closes the index, so that another process can open it
 
     // --- writing; errors as in messages.h -----------------------------------------------------------
     Task<Result<bool>> open(BlockId id, u32 most, u64 owner); // true: it is here, whole
@@ -114,6 +122,12 @@ public:
     bool lostRows() const { return !index_->damage().empty(); }
     // The disk's folder was there a second ago.
     bool present() const { return present_; }
+    // The disk has not answered for stall_ns, so a request of this kind would wait too. The only disk of a process never stalls.
+    bool stalls(Access access) const;
+    // Called every second while the disk stalls.
+    void onStall(std::function<void()> told) { onStall_ = std::move(told); }
+    // For the other files in the disk's folder.
+    DiskIo& io() { return io_; }
     const std::string& dir() const { return dir_; }
     bool direct() const { return direct_; }
 
@@ -121,12 +135,24 @@ private:
     struct IdHash {
         std::size_t operator()(const BlockId& id) const noexcept { return static_cast<std::size_t>(BlockMix(id)(0)); }
     };
+    struct SegmentFile {
+        int fd = -1;
+        Event opened; // fd or trouble is set
+        Error trouble;
+        u64 used = 0; // fileUses_ at its last use
+        bool syncing = false, broken = false;
+        u64 begun = 0, ended = 0; // syncs
+        Event synced;
+        ~SegmentFile();
+    };
+    using FilePtr = std::shared_ptr<SegmentFile>;
     struct Writing {
         Writing(const BlockId& i, u32 m, u64 o) : id(i), most(m), owner(o), summer(i), have(m / kPage) {}
         const BlockId id;
         const u32 most;
         const u64 owner;
         std::optional<Place> place;
+        FilePtr file;       // of the place
         bool ready = false; // has its room
         Buffer small;
         BlockSummer summer;
@@ -140,13 +166,6 @@ private:
         Monotonic heard;
     };
     using WritingPtr = std::shared_ptr<Writing>;
-    struct SegmentFile {
-        int fd = -1;
-        bool syncing = false, broken = false;
-        u64 begun = 0, ended = 0; // syncs
-        Event synced;
-        ~SegmentFile();
-    };
     struct Commit {
         std::vector<IndexChange> changes;
         Result<> result = Ok{};
@@ -169,10 +188,8 @@ private:
 
     // store.cc
     Result<> load();
-    std::string segmentPath(u32 segment) const;
-    Result<u64> openSegment(u32 segment); // returns the space that the file occupies
-    Result<u64> openSegmentIfThere(u32 segment);
-    Result<> removeUnusedSegment();
+    Result<std::optional<u64>> loadSegment(u32 segment); // the space that its file occupies; none: the file is lost
+    Result<> removeUnusedSegment(const std::map<u32, bool>& known);
     void noteDamage(const std::string& what);
     Task<> maintain();
     Task<> lookAtDisk();
@@ -181,10 +198,21 @@ private:
     Task<Result<>> commit(std::vector<IndexChange> changes);
     Task<> commitLoop();
 
+    // store_files.cc
+    std::string segmentPath(u32 segment) const;
+    Result<> openSegmentFolder();                          // blocks
+    Result<int> openSegment(u32 segment) const;            // blocks
+    Result<struct stat> examineSegment(u32 segment) const; // blocks
+    // The caller keeps the segment from being removed. Unavailable: the process has no descriptor left.
+    Task<Result<FilePtr>> fileOf(u32 segment);
+    Task<Result<FilePtr>> fileToChange(u32 segment); // a failure counts against the disk
+    std::vector<int> takeSurplusFiles();
+    int takeDescriptor(u32 segment); // the caller closes it; -1: the file is not open
+
     // store_write.cc
     Task<> writeTo(WritingPtr w, Buffer data, u32 offset);
     Task<Result<>> makeDurable(WritingPtr w, u32 length, u64 sum);
-    Task<Result<>> sync(u32 segment);
+    Task<Result<>> sync(FilePtr file);
     void leave(WritingPtr w); // forget it; its room is free once nothing is under way
     void giveBack(Writing& w);
     Error notOpen(const BlockId& id) const;
@@ -218,7 +246,7 @@ private:
     void releaseWhenUnread(Place place);
     Task<Result<Read>> readSlot(BlockId id, Entry entry, u32 offset, u32 length, Buffer into);
     Task<Result<Read>> readSmall(BlockId id, Entry entry, u32 offset, u32 length);
-    Task<> loadSums(BlockId id, std::shared_ptr<Sums> sums, Entry entry);
+    Task<> loadSums(BlockId id, std::shared_ptr<Sums> sums, Entry entry, FilePtr file);
     Task<Result<>> readAll(int fd, u8* into, u32 size, u64 at);
     Task<Result<bool>> looksWhole(BlockId id, Entry entry);
     Task<Result<>> mark(BlockId id, bool bad);
@@ -230,10 +258,13 @@ private:
     const std::string dir_;
     StoreOptions options_;
     BufferPool& pieces_;
-    Offload offload_;
+    DiskIo io_;
+    std::function<void()> onStall_;
     std::unique_ptr<Index> index_;
     Slots slots_;
-    std::map<u32, std::unique_ptr<SegmentFile>> files_;
+    int segmentFolder_ = -1;
+    std::map<u32, FilePtr> files_; // open, or being opened
+    u64 fileUses_ = 0;
     u32 lastSegment_ = 0;
     std::unordered_map<BlockId, Entry, IdHash> blocks_;
     std::unordered_map<BlockId, Asked, IdHash> unsettled_;

@@ -87,7 +87,9 @@ bool Store::failsForLong(const BlockId& id, const Error& error) {
 }
 
 Task<Result<Store::Read>> Store::readSlot(BlockId id, Entry entry, u32 offset, u32 length, Buffer into) {
-    const int fd = files_.at(entry.place.segment)->fd;
+    const auto file = co_await fileOf(entry.place.segment);
+    if (!file) co_return Error(file.code() == Code::Unavailable ? Code::Unavailable : Code::Io, file.error().detail);
+    const int fd = (*file)->fd;
     const u64 begin = slots_.offsetOf(entry.place);
     Read out;
     if (length == entry.length && length <= kMaxPiece / 2 && !sums_.contains(id)) {
@@ -108,7 +110,7 @@ Task<Result<Store::Read>> Store::readSlot(BlockId id, Entry entry, u32 offset, u
         sums->all.resize(entry.length / kPage);
         remember(id, sums);
         pin(entry.place);
-        tasks_.spawn(loadSums(id, sums, entry));
+        tasks_.spawn(loadSums(id, sums, entry, *file));
     }
     if (into.size() == length) out.data = std::move(into);
     else out.data = length <= pieces_.bufferSize() / 2 ? Buffer::allocate(length) : pieces_.take();
@@ -125,11 +127,10 @@ Task<Result<Store::Read>> Store::readSlot(BlockId id, Entry entry, u32 offset, u
     co_return out;
 }
 
-Task<> Store::loadSums(BlockId id, std::shared_ptr<Sums> sums, Entry entry) {
+Task<> Store::loadSums(BlockId id, std::shared_ptr<Sums> sums, Entry entry, FilePtr file) {
     const Buffer page = Buffer::allocate(sumsBytes(entry.length / kPage));
-    const int fd = files_.at(entry.place.segment)->fd;
     const auto done =
-        co_await readAll(fd, page.data(), static_cast<u32>(page.size()), slots_.offsetOf(entry.place) + entry.length);
+        co_await readAll(file->fd, page.data(), static_cast<u32>(page.size()), slots_.offsetOf(entry.place) + entry.length);
     if (done) std::memcpy(sums->all.data(), page.data(), sums->all.size() * sizeof(u64));
     else sums->trouble = done.error();
     // They are kept for later reads, so one wrong look at them must not stay.
@@ -165,8 +166,7 @@ void Store::forgetSums(const BlockId& id) {
 
 Task<Result<>> Store::readAll(int fd, u8* into, u32 size, u64 at) {
     for (u32 done = 0; done < size;) {
-        auto read = ring_.read(fd, into + done, size - done, at + done);
-        const auto n = co_await read;
+        const auto n = co_await io_.read(fd, into + done, size - done, at + done);
         if (!n) co_return Error(Code::Io, n.error().detail);
         if (*n <= 0) co_return Error(Code::Io, "a segment ended early");
         done += static_cast<u32>(*n);
@@ -177,9 +177,9 @@ Task<Result<>> Store::readAll(int fd, u8* into, u32 size, u64 at) {
 Task<Result<Store::Read>> Store::readSmall(BlockId id, Entry entry, u32 offset, u32 length) {
     Buffer whole = Buffer::allocate(entry.length);
     std::vector<u64> sums(entry.length / kPage);
-    Result<> done = Ok{};
-    auto job = offload_.run([&] { done = index_->readSmall(id, whole.span(), sums); });
-    co_await job;
+    auto job = io_.run(Access::kRead, [&] { return index_->readSmall(id, whole.span(), sums); });
+    const auto done = co_await std::move(job);
+    if (done.code() == Code::Unavailable) co_return done.error(); // it says nothing about the block
     if (!done && done.code() == Code::NotFound) co_return Error(Code::NotFound, nameOf(id) + " is not here");
     if (!done) co_return Error(Code::Io, done.error().detail);
     Read out;
@@ -240,9 +240,12 @@ Task<Result<>> Store::mark(BlockId id, bool bad) {
 }
 
 Task<Result<std::vector<BlockInfo>>> Store::list(BlockId after, u32 limit) {
-    Result<std::vector<BlockInfo>> out = Error(Code::Io);
-    auto job = offload_.run([&] { out = index_->list(after, limit); });
-    co_await job;
+    std::vector<BlockInfo> out;
+    auto job = io_.run(Access::kRead, [&]() -> Result<> {
+        TRY(out, index_->list(after, limit));
+        return Ok{};
+    });
+    CO_TRY_OK(co_await std::move(job));
     co_return out;
 }
 

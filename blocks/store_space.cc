@@ -8,6 +8,7 @@
 #include <cerrno>
 #include <cstring>
 #include "blocks/store.h"
+#include "core/base/descriptors.h"
 #include "core/base/durable.h"
 #include "core/base/log.h"
 
@@ -23,6 +24,7 @@ constexpr u64 kIdleCheckNs = 20 * kMillisecond;
 u64 minusOrZero(u64 a, u64 b) { return a - std::min(a, b); }
 
 Error fileError(const std::string& path, int error) {
+    if (error == EMFILE || error == ENFILE) noteNoDescriptor();
     return {fromErrno(error), fmt::format("{}: {}", path, std::strerror(error))};
 }
 
@@ -44,14 +46,17 @@ int changeAllocation(int fd, int mode, Slots::Range range) {
     return 0;
 }
 
-Result<> makeSparseFile(const std::string& folder, const std::string& path, u64 size) {
+// Returns the space that the file occupies.
+Result<u64> makeSparseFile(const std::string& folder, const std::string& path, u64 size) {
     const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
     if (fd < 0) return fileError(path, errno);
     const int error = ::ftruncate(fd, static_cast<off_t>(size)) == 0 && ::fsync(fd) == 0 ? 0 : errno;
+    const u64 occupied = occupiedBy(fd);
     ::close(fd);
     Result<> made = error == 0 ? durable::syncFolder(folder) : Result<>(fileError(path, error));
-    if (!made) ::unlink(path.c_str());
-    return made;
+    if (made) return occupied;
+    ::unlink(path.c_str());
+    return made.error();
 }
 
 } // namespace
@@ -151,18 +156,24 @@ u32 Store::slotsToAllocateBehind(Place place) const {
 // Reserves disk space for a slot that was just taken and for `more_slots` behind it. A failure releases the slot.
 Task<Result<>> Store::backSlot(Place place, u32 bytes, u32 more_slots) {
     if (more_slots > 0) bytes = slotBytes(slots_.classOfSegment(place.segment));
-    const int fd = files_.at(place.segment)->fd;
+    const auto file = co_await fileToChange(place.segment);
+    if (!file) {
+        slots_.release(place);
+        co_return file.error();
+    }
+    const int fd = (*file)->fd;
     const Slots::Range range{slots_.offsetOf(place), u64{bytes} * (1 + more_slots)};
     const u64 needed = range.length + kLeastFileSystemFree / 2;
-    int error = 0;
+    int error = ECANCELED; // it stays so if the disk is closed
     u64 occupied = 0, available = 0;
-    auto job = offload_.run([&] {
+    auto job = io_.run(Access::kWrite, [&] {
         // Others may have filled the file system since the last look, and the index must keep some room.
         error = availableIn(dir_) < needed ? ENOSPC : changeAllocation(fd, 0, range);
         occupied = occupiedBy(fd);
         available = availableIn(dir_);
+        return Ok{};
     });
-    co_await job;
+    (void)co_await std::move(job);
     // A file system that cannot reserve space reports a full disk when the block is written.
     const bool usable = error == 0 || error == EOPNOTSUPP;
     for (u32 i = 0; usable && i <= more_slots; i++) slots_.setBacked({place.segment, place.slot + i}, bytes);
@@ -179,11 +190,12 @@ Task<Result<>> Store::backSlot(Place place, u32 bytes, u32 more_slots) {
 Task<Result<>> Store::makeSegment(u32 size_class) {
     if (readOnly_) co_return Error(Code::ReadOnly, fmt::format("{} takes no new blocks", dir_));
     const u32 segment = ++lastSegment_;
-    Result<> made = Ok{};
-    auto job = offload_.run([&] { made = makeSparseFile(dir_ + "/segments", segmentPath(segment), options_.segment); });
-    co_await job;
-    CO_TRY_OK(made);
-    CO_TRY(const u64 occupied, openSegment(segment));
+    u64 occupied = 0;
+    auto job = io_.run(Access::kWrite, [&]() -> Result<> {
+        TRY(occupied, makeSparseFile(dir_ + "/segments", segmentPath(segment), options_.segment));
+        return Ok{};
+    });
+    CO_TRY_OK(co_await std::move(job));
     slots_.addSegment(segment, size_class, occupied);
     std::vector<IndexChange> changes;
     changes.push_back({segmentKey(segment), wire::encode(SegmentRow{classData(size_class), false}), false});
@@ -197,17 +209,20 @@ Task<Result<>> Store::trim(u32 segment) {
     // After a failure of the index, a slot that seems free may hold a block.
     if (readOnly_) co_return Error(Code::ReadOnly, fmt::format("{} takes no new blocks", dir_));
     if (slots_.isEmpty(segment)) co_return co_await removeSegment(segment);
-    const int fd = files_.at(segment)->fd;
+    CO_TRY(const FilePtr file, co_await fileToChange(segment));
+    if (readOnly_) co_return Error(Code::ReadOnly, fmt::format("{} takes no new blocks", dir_));
+    const int fd = file->fd;
     const std::vector<Slots::Range> unused = slots_.beginTrim(segment);
     int error = 0;
     u64 occupied = 0, available = 0;
-    auto job = offload_.run([&] {
+    auto job = io_.run(Access::kWrite, [&] {
         for (const Slots::Range& range : unused)
             if (error == 0) error = changeAllocation(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, range);
         occupied = occupiedBy(fd);
         available = availableIn(dir_);
+        return Ok{};
     });
-    co_await job;
+    (void)co_await std::move(job);
     if (error == EOPNOTSUPP) punches_ = false;
     slots_.endTrim(segment, error != EOPNOTSUPP, occupied);
     fileSystemFree_ = available;
@@ -222,14 +237,15 @@ Task<Result<>> Store::removeSegment(u32 segment) {
     std::vector<IndexChange> changes;
     changes.push_back({segmentKey(segment), std::nullopt, false});
     CO_TRY_OK(co_await commit(std::move(changes)));
-    files_.erase(segment); // nothing is under way on it, because all its slots are free
-    Result<> gone = Ok{};
+    const int fd = takeDescriptor(segment); // nothing is under way on it, because all its slots are free
     u64 available = 0;
-    auto job = offload_.run([&] {
-        gone = durable::remove(segmentPath(segment)); // so a crash leaves at most one file without a row
+    auto job = io_.run(Access::kWrite, [&] {
+        if (fd >= 0) ::close(fd);
+        Result<> removed = durable::remove(segmentPath(segment)); // so a crash leaves at most one file without a row
         available = availableIn(dir_);
+        return removed;
     });
-    co_await job;
+    const auto gone = co_await std::move(job);
     fileSystemFree_ = available;
     if (!gone) log::warn("segment not removed dir={} error=\"{}\"", dir_, gone.error().message());
     co_return Ok{};
@@ -266,9 +282,8 @@ Task<> Store::compactSmallBlocks() {
         const u64 erased = erasedSmallBytes_, began = ring_.now().value;
         if (readOnly_ || erased <= smallBytes_ / kErasedShare || fileSystemFree_ < smallBytes_ + kLeastFileSystemFree / 2)
             continue;
-        Result<> done = Ok{};
-        auto job = offload_.run([&] { done = index_->compactSmall(); });
-        co_await job;
+        auto job = io_.run(Access::kLong, [&] { return index_->compactSmall(); });
+        const auto done = co_await std::move(job);
         took = ring_.now().value - began;
         if (done) erasedSmallBytes_ -= erased;
         else if (!stopping_.isSet()) log::warn("small blocks not compacted dir={} error=\"{}\"", dir_, done.error().message());
@@ -324,11 +339,11 @@ Task<Result<>> Store::fillSlot(Place place) {
         std::memset(b.data(), 0, b.size());
         return b;
     }();
-    const int fd = files_.at(place.segment)->fd;
+    CO_TRY(const FilePtr file, co_await fileToChange(place.segment));
     const u64 begin = slots_.offsetOf(place), end = begin + slotBytes(slots_.classOfSegment(place.segment));
     for (u64 at = begin; at < end;) {
-        auto write = ring_.write(fd, zeros.data(), std::min<u64>(end - at, zeros.size()), at);
-        CO_TRY(const int n, co_await write);
+        const u64 size = std::min<u64>(end - at, zeros.size());
+        CO_TRY(const int n, co_await io_.write(file->fd, zeros.data(), size, at));
         if (n <= 0) co_return Error(Code::NoSpace, "a short write");
         at += static_cast<u64>(n);
     }

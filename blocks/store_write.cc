@@ -51,11 +51,17 @@ Task<Result<bool>> Store::open(BlockId id, u32 most, u64 owner) {
             leave(w);
             co_return place.error();
         }
+        const auto file = co_await fileToChange(place->segment);
         w->place = *place;
         if (w->dropped) {
             giveBack(*w);
             co_return notOpen(id);
         }
+        if (!file) {
+            leave(w);
+            co_return file.error();
+        }
+        w->file = *file;
     }
     w->ready = true;
     co_return false;
@@ -108,11 +114,9 @@ Task<> Store::writeTo(WritingPtr w, Buffer data, u32 offset) {
         std::memcpy(copy.data(), data.data(), data.size());
         data = copy;
     }
-    const int fd = files_.at(w->place->segment)->fd;
     const u64 at = slots_.offsetOf(*w->place) + offset;
     for (std::size_t done = 0; done < data.size();) {
-        auto write = ring_.write(fd, data.data() + done, data.size() - done, at + done);
-        const auto n = co_await write;
+        const auto n = co_await io_.write(w->file->fd, data.data() + done, data.size() - done, at + done);
         if (!n || *n <= 0) {
             w->trouble = n ? Error(Code::NoSpace, "a short write") : n.error();
             if (w->trouble.code != Code::NoSpace) noteTrouble("write failed", w->trouble);
@@ -196,7 +200,7 @@ Task<Result<>> Store::makeDurable(WritingPtr w, u32 length, u64 sum) {
             (void)co_await idle;
         }
         if (w->trouble.code != Code::Ok) co_return w->trouble;
-        CO_TRY_OK(co_await sync(w->place->segment));
+        CO_TRY_OK(co_await sync(w->file));
         row.segment = w->place->segment;
         row.slot = w->place->slot;
     } else {
@@ -213,8 +217,8 @@ Task<Result<>> Store::makeDurable(WritingPtr w, u32 length, u64 sum) {
 
 // Everything written to the segment before this call is durable when it returns. Callers share syncs: one
 // that began before the call does not count, the next one serves all that wait.
-Task<Result<>> Store::sync(u32 segment) {
-    SegmentFile& f = *files_.at(segment); // stays: one of its slots is taken
+Task<Result<>> Store::sync(FilePtr file) {
+    SegmentFile& f = *file;
     const u64 mine = f.begun + 1;
     while (f.ended < mine && !f.broken) {
         if (f.syncing) {
@@ -224,8 +228,7 @@ Task<Result<>> Store::sync(u32 segment) {
         }
         f.syncing = true;
         const u64 number = ++f.begun;
-        auto operation = ring_.sync(f.fd);
-        const auto done = co_await operation;
+        const auto done = co_await io_.sync(f.fd);
         f.syncing = false;
         if (done) {
             f.ended = number;

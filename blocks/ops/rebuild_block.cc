@@ -111,7 +111,12 @@ Task<Result<Store::Stored>> rebuild(Service& service, Served& disk, const Rebuil
     CO_TRY(const bool whole, co_await store.open(r.id, r.length, owner));
     for (u32 offset = 0; !whole && offset < r.length; offset += kMaxPiece) {
         const u32 length = std::min(kMaxPiece, r.length - offset);
-        Buffer made = co_await make(transport, sources, old, r, offset, length, key);
+        // The permit bounds the memory of the sources. It is returned before the write, which may hang.
+        co_await service.rebuilds().acquire();
+        Buffer made;
+        if (!service.stopping()) made = co_await make(transport, sources, old, r, offset, length, key);
+        for (Source& s : sources) s.bytes = Buffer();
+        service.rebuilds().release();
         if (made.size() == 0 || service.stopping()) {
             store.drop(r.id);
             if (service.stopping()) co_return Error(Code::Unavailable, "stopping");
@@ -142,10 +147,8 @@ Task<Result<Receipt>> Service::rebuildHere(RebuildBlock request, u64 owner) {
     CO_TRY(Served* const disk, forWriting(request.service, request.incarnation));
     if (stopping_) co_return Error(Code::Unavailable, "stopping");
     co_await disk->rebuilds.acquire();
-    co_await rebuilds().acquire();
     Result<Store::Stored> stored = Error(Code::Unavailable, "stopping");
     if (!stopping_) stored = co_await rebuild(*this, *disk, request, owner);
-    rebuilds().release();
     disk->rebuilds.release();
     CO_TRY_OK(stored);
     co_return receiptOf(*disk, request.id, *stored);

@@ -273,7 +273,8 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
                         {"endangered_unjudged", endangered.unjudged}};
     if (space) addWaitingSpace(out["space"], *space, to_be_freed);
     out["repair"] = repairs.known ? repairs.json() : nlohmann::json(); // null: not known
-    const bool works = !low && led == map.groups.size() && space.has_value() && silent.size() <= parity && written;
+    const bool works = !low && led == map.groups.size() && space.has_value() && silent.size() <= parity && written &&
+                       std::ranges::none_of(troubles, &Trouble::fails);
     // Files that only miss a block can be read, and nothing is away: they are counted, and raise no alarm.
     const bool healthy = works && troubles.empty() && endangered.unreadable == 0 && servers_up == map.servers.size() &&
                          disks_fine == map.disks.size() && whole == map.groups.size();

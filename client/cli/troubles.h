@@ -10,10 +10,11 @@ namespace skua::cli {
 struct Trouble {
     std::string server; // "blocks-0"; "metadata" of all of it
     std::string text;   // whole sentences
+    bool fails = false; // requests to the server fail although it counts as up
 };
 
-// Asks all servers of the map at once, for at most a second. Metadata servers answer only those who have the cluster key; one
-// that does not answer, or is of an older release, reports nothing.
+// Asks all servers of the map at once, for a second. Those that do not answer although they send heartbeats get three more, and
+// then their silence is the trouble. Metadata servers answer only those who have the cluster key.
 std::vector<Trouble> troublesOf(client::Process& process);
 
 } // namespace skua::cli

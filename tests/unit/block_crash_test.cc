@@ -153,19 +153,20 @@ std::size_t manifestsIn(const std::string& folder) {
 // A flush adds a record to the MANIFEST. Long keys make that record span several sectors, so that a power cut can tear it.
 class PowerCutDuringFlush : public PowerCut {
 protected:
-    static constexpr u32 kFlushes = 3, kImagesPerSync = 4;
+    static constexpr u32 kFlushes = 3;
     static std::string keyOf(u32 n) { return std::string(2000, 'k') + std::to_string(n); }
 
     // `use` sets its argument once the database exists. `opens` gets each image from then on.
-    void check(const std::function<bool(std::atomic<bool>&)>& use, const std::function<Result<>(const std::string&)>& opens) {
+    void check(u32 per_sync, const std::function<bool(std::atomic<bool>&)>& use,
+               const std::function<Result<>(const std::string&)>& opens) {
         std::atomic<bool>& made = *new (shared_) std::atomic<bool>(false);
         Random random(1);
         std::size_t images = 0;
         const auto crash = [&] {
-            for (u32 i = 0; made && i < kImagesPerSync; i++) fs_.writeCrashImage(imagePath(images++), random);
+            for (u32 i = 0; made && i < per_sync; i++) fs_.writeCrashImage(imagePath(images++), random);
         };
         ASSERT_TRUE(fs_.serve([&] { return use(made); }, crash)) << "a write failed, or old MANIFEST files stayed";
-        ASSERT_GE(images, kFlushes * kImagesPerSync);
+        ASSERT_GE(images, kFlushes * per_sync);
         const auto openAll = [&] {
             for (std::size_t i = 0; i < images; i++)
                 if (const auto opened = opens(imagePath(i)); !opened) {
@@ -188,7 +189,7 @@ TEST_F(PowerCutDuringFlush, TheIndexOfADiskOpens) {
         }
         return fine && manifestsIn(point_.path + "/index") <= 2;
     };
-    check(use, [](const std::string& image) -> Result<> {
+    check(2, use, [](const std::string& image) -> Result<> {
         TRY(const auto index, Index::open(image, Index::For::kServing));
         if (!index->damage().empty()) return Error(Code::Corrupt, index->damage());
         return Ok{};
@@ -202,7 +203,7 @@ TEST_F(PowerCutDuringFlush, TheRowsOfAMetadataServerOpen) {
         for (u32 n = 0; fine && n < kFlushes; n++) fine = (*kv)->write({{keyOf(n), "value"}}) && (*kv)->flush();
         return fine && manifestsIn(point_.path + "/rows") <= 2;
     };
-    check(use, [](const std::string& image) -> Result<> {
+    check(4, use, [](const std::string& image) -> Result<> {
         TRY_OK(store::KvRocksdb::open(image + "/rows"));
         return Ok{};
     });

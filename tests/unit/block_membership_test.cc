@@ -6,6 +6,7 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <future>
 #include "core/base/log.h"
 #include "core/data/receipt.h"
 #include "raft/messages.h"
@@ -187,12 +188,14 @@ protected:
         EXPECT_TRUE(Disk::format(dir, keys.cluster(), 160u << 20));
         addDisk(service, dir);
     }
-    void addDisk(Service& to, const std::string& folder) {
+    void addDisk(Service& to, const std::string& folder, bool only = true) {
         auto disk = Disk::open(folder, keys.cluster());
         ASSERT_TRUE(disk);
         StoreOptions options;
         options.silent_ns = 3 * kSecond;
         options.ahead = 0;
+        options.only_disk = only;
+        options.stall_ns = kSecond;
         EXPECT_TRUE(to.add(std::move(*disk), options));
     }
     ~MembershipTest() override {
@@ -399,6 +402,46 @@ TEST_F(MembershipTest, TheOtherDisksServeWhenOneIsRefused) {
     ASSERT_EQ(service.troubles().size(), 1u);
     EXPECT_NE(service.troubles()[0].find(second), std::string::npos);
     EXPECT_NE(service.troubles()[0].find("was removed"), std::string::npos);
+    std::filesystem::remove_all(second);
+}
+
+// Holds one of a disk's threads, as a call does that hangs in the kernel.
+Task<> hang(Store& store, std::shared_future<void> until) {
+    auto job = store.io().run(Access::kWrite, [&] {
+        until.wait();
+        return Ok{};
+    });
+    (void)co_await std::move(job);
+    co_return Ok{};
+}
+
+TEST_F(MembershipTest, ADiskThatHangsDelaysNoHeartbeatAndNoErasureOfAnother) {
+    const std::string second = dir + "-second";
+    ASSERT_TRUE(Disk::format(second, keys.cluster(), 160u << 20));
+    join();
+    addDisk(service, second, false);
+    Served& hanging = *service.disks()[1];
+    ASSERT_TRUE(write(1) && write(2) && write(3) && write(1, *hanging.store, kPage) && write(3, *hanging.store, kPage));
+    ASSERT_TRUE(soon([&] { return cluster.beating == 2; }));
+
+    std::promise<void> release;
+    const std::shared_future<void> released = release.get_future();
+    for (int i = 0; i < 8; i++) ring->spawn(hang(*hanging.store, released));
+    cluster.incarnation = Incarnation{1000}; // both disks have to write their FORMAT
+    cluster.forget = true;
+    EXPECT_TRUE(soon([&] { return disk().disk.info().incarnation == Incarnation{1000}; }));
+    for (const u32 n : {1u, 2u}) {
+        cluster.garbage = {blockId(n)};
+        EXPECT_TRUE(soon([&] { return cluster.garbage.empty(); })) << n;
+        EXPECT_EQ(disk().store->find(blockId(n)), nullptr) << n;
+    }
+    cluster.dead = {blockId(3)};
+    EXPECT_TRUE(soon([&] { return disk().store->find(blockId(3)) == nullptr; }));
+    const u32 beats = cluster.beats;
+    EXPECT_TRUE(soon([&] { return cluster.beats > beats && !hanging.store->present(); }));
+    EXPECT_TRUE(disk().takesBlocks());
+    release.set_value();
+    EXPECT_TRUE(soon([&] { return hanging.takesBlocks() && hanging.disk.info().incarnation == Incarnation{1000}; }));
     std::filesystem::remove_all(second);
 }
 

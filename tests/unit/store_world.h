@@ -55,6 +55,8 @@ struct World {
         o.capacity = capacity;
         o.segment = segmentBytesFor(capacity);
         o.ahead = ahead;
+        o.only_disk = false;
+        o.open_segments = 2; // so that files are closed and opened again all the time
         o.quiet_ns = 50 * kMillisecond;
         o.compact_ns = 100 * kMillisecond;
         o.new_disk = !std::filesystem::exists(dir + "/index");

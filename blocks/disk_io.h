@@ -1,0 +1,78 @@
+// DiskIo: every access to one disk goes through here, so that a disk that hangs stops nothing else in the process.
+//
+// Calls that block run on a few threads of this disk. Reads, writes and syncs of segments go to an io_uring on one more thread of
+// this disk. The process's ring cannot take them: io_uring first tries a request on the submitting thread, where the file system
+// may wait for its journal. IOSQE_ASYNC avoids that, but all disks would share the ring's workers, and the kernel may queue
+// writes to different files behind each other there. The only disk of a process uses the process's ring, which saves two thread
+// switches.
+//
+// DiskIo also knows how long the oldest access has waited. Only start() may be called from another thread than the ring's.
+#pragma once
+
+#include <array>
+#include <functional>
+#include <future>
+#include <list>
+#include <thread>
+#include "core/async/offload.h"
+#include "core/async/ring.h"
+#include "core/async/sync.h"
+
+namespace skua::blocks {
+
+// A kLong access may take any time, so it says nothing about the disk.
+enum class Access : u8 { kRead, kWrite, kLong };
+
+class DiskIo {
+public:
+    explicit DiskIo(Ring& ring);
+    ~DiskIo(); // nothing may be under way
+    DiskIo(const DiskIo&) = delete;
+
+    // Starts the disk's own ring. Without this call, the process's ring is used.
+    Result<> start();
+
+    // As the calls of Ring.
+    Task<Result<int>> read(int fd, void* into, std::size_t size, u64 at);
+    Task<Result<int>> write(int fd, const void* from, std::size_t size, u64 at);
+    Task<Result<int>> sync(int fd);
+    // Runs a call that blocks, and returns its result. Unavailable: the disk is closed, and the call was not made.
+    Task<Result<>> run(Access access, std::function<Result<>()> call);
+    // Refuses further calls of run(), waits for all that is under way, and then runs `last`.
+    Task<> close(std::function<void()> last);
+    bool closed() const { return closed_; }
+
+    // The owner calls this once a second. Waits are counted in these ticks, so the time in which the machine slept does not
+    // count.
+    void tick() { ticks_++; }
+    // Of the oldest access of this kind that is under way.
+    u64 waitedNs(Access access) const;
+
+private:
+    struct Order {
+        enum class Call : u8 { kRead, kWrite, kSync } call = Call::kSync;
+        int fd = -1;
+        void* bytes = nullptr;
+        std::size_t size = 0;
+        u64 at = 0;
+    };
+    class UnderWay;
+    static Operation operationOf(Ring& ring, const Order& order);
+    Task<Result<int>> submit(Order order);
+    Task<> relay(Order order, Result<int>& result, Event& done);
+    void serve(std::promise<Result<>> started);
+
+    Ring& ring_;
+    Offload offload_;
+    std::array<std::list<u64>, 3> began_; // by Access: the tick of each access that is under way, oldest first
+    u64 ticks_ = 0;
+    bool closed_ = false;
+    Event ended_; // an access has ended after close()
+
+    Ring* own_ = nullptr; // lives on thread_
+    std::thread thread_;
+    bool leaving_ = false;        // used on thread_ only
+    std::promise<void> released_; // nobody posts to own_ any more
+};
+
+} // namespace skua::blocks
