@@ -315,21 +315,21 @@ const Policy& Metadata::lastPolicyOf(InodeId dir) const {
 Task<Result<u64>> Metadata::setPolicy(InodeId dir, Policy own, bool with_files) {
     if (std::string why = geometry::objection(own); !why.empty()) co_return Error(Code::Invalid, why);
     CO_TRY(auto before, co_await getPolicy(dir));
-    Policy parent = cluster_.defaultPolicy();
+    Policy parent; // the root inherits from the policy that its shard was formatted with
     if (dir != kRoot) {
         CO_TRY(InodeId above, co_await getParent(dir));
         CO_TRY(auto of_parent, co_await getPolicy(above));
-        parent = geometry::inherit(of_parent.resolved, parent);
+        parent = geometry::inherit(of_parent.resolved, cluster_.defaultPolicy());
     }
     shard::SetPolicy request;
     request.dir = dir;
     request.own = own;
     request.resolved = geometry::inherit(own, parent);
-    const Policy resolved = request.resolved;
     CO_TRY_OK(co_await leases_.mutate(groupOf(dir.shard()), request));
     policies_.clear();
+    CO_TRY(const auto after, co_await getPolicy(dir));
     u64 changed = 1;
-    CO_TRY_OK(co_await walkPolicy(dir, resolved, with_files, changed, 0));
+    CO_TRY_OK(co_await walkPolicy(dir, after.resolved, with_files, changed, 0));
     co_return changed;
 }
 

@@ -41,6 +41,7 @@ public:
     u32 domain(BlockServiceId disk) const;
     // Those that have a disk that takes blocks; in each a disk of that kind.
     const std::vector<BlockServiceId>& takers() const { return takers_; }
+    const Policy& policy() const { return policy_; } // the map's; its scheme follows the root directory's (root_scheme.h)
 
     // Every few seconds: what the disks of the installed map have reported.
     void hear(const std::vector<registry::DiskHint>& hints);

@@ -347,6 +347,7 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     if (!config(rows)) return;
     leading_->quotas.report(rows, config_->shard, now.age, leader, lastToken_);
     if (!disks_) return;
+    if (config_->shard == kRoot.shard()) leading_->root_scheme.report(rows, *disks_, now.age, leader, lastToken_);
     if (now.level >= FreeSooner::kSince)
         if (auto sooner = leading_->reclaim.look(rows, *disks_, config_->shards, now.age))
             leader.propose(wire::encode(Request(std::move(*sooner))));
@@ -422,6 +423,7 @@ void Shard::sendOutbox(const store::Reader& rows, raft::Time now, raft::Leader& 
 void Shard::heard(const store::Reader&, raft::Time now, u64 token, const Result<std::string>& reply, raft::Leader& leader) {
     if (!leading_) return;
     leading_->quotas.heard(token, reply, now.age);
+    leading_->root_scheme.heard(token, now.age);
     auto call = leading_->calls.find(token);
     if (call == leading_->calls.end()) return;
     const OutboxKey key = call->second;

@@ -18,6 +18,7 @@
 #include "shard/quotas.h"
 #include "shard/reclaim.h"
 #include "shard/repairs.h"
+#include "shard/root_scheme.h"
 #include "shard/schema.h"
 #include "shard/watchers.h"
 #include "shard/writers.h"
@@ -45,6 +46,7 @@ struct Leading {
     Repairs repairs;
     QuotaReports quotas;
     Reclaim reclaim;
+    RootScheme root_scheme;
     locks::Contention contention;
     Writers writers;
     Watchers watchers;

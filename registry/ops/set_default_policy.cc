@@ -1,4 +1,4 @@
-// SetDefaultPolicy: what new shards' roots resolve to, and what clients show.
+// SetDefaultPolicy: the policy in the map, by which servers and clients judge the cluster's space. shard/root_scheme.h sends it.
 #include "registry/ops/apply.h"
 
 namespace skua::registry {
