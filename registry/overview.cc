@@ -71,13 +71,20 @@ public:
         all["machines"] = machines();
         all["disks"] = disks();
         all["groups"] = groups();
+        judgeRoom();
         all["space"] = {{"capacity", capacity_}, {"used", used_}, {"free", free_}};
         all["repair"] = repair();
         for (const auto& [server, text] : seen_.troubles) troubles_.push_back(server + ": " + text);
         const Policy& policy = map_.policy;
         const u32 parity =
             std::min(geometry::choose(policy, 1).parity, geometry::choose(policy, geometry::maxSpan(policy)).parity);
-        if (silent_.size() > parity) works_ = false;
+        if (silent_.size() > parity) {
+            works_ = false;
+            troubles_.insert(troubles_.begin(),
+                             fmt::format("More failure domains are missing ({}) than parity can replace ({}). Some "
+                                         "files may be unreadable until disks are back.",
+                                         silent_.size(), parity));
+        }
         all["health"] = !works_ ? "not healthy" : troubles_.empty() ? "healthy" : "degraded";
         all["troubles"] = troubles_;
         return written(all);
@@ -97,6 +104,46 @@ private:
         return at == map_.servers.end() ? "?" : at->name;
     }
 
+    std::string howToStart(const ServerRow& server) const {
+        if (map_.local)
+            return fmt::format("`skua cluster logs {0}` may say why, and `skua cluster start {0}` starts it.", server.name);
+        return fmt::format("On its machine, `journalctl -u skua-{0}` says why, and `systemctl restart skua-{0}` starts it.",
+                           nameOfRole(server.role));
+    }
+
+    // For a disk whose server runs.
+    std::string troubleOf(const DiskRow& disk) const {
+        const std::string name = fmt::format("Disk {} of {}", disk.id.value, nameOf(disk.server));
+        if (!diskUp(disk.id)) return name + " does not answer. The log of its server says why; check that the disk is mounted.";
+        if (disk.state == DiskState::kDraining) return name + " is draining. Leave it in place until it is drained.";
+        return fmt::format("{} is {}. `skua admin set-up --disk {}` lets it take blocks again.", name, nameOfState(disk.state),
+                           disk.id.value);
+    }
+
+    // Whether a long file can be written. A writer needs one failure domain more than there are data blocks.
+    void judgeRoom() {
+        const u32 span = geometry::maxSpan(map_.policy);
+        const Geometry g = geometry::choose(map_.policy, span);
+        std::set<std::string> live, with_room;
+        for (const DiskRow& disk : map_.disks) {
+            const auto server = std::ranges::find(map_.servers, disk.server, &ServerRow::id);
+            if (server == map_.servers.end() || disk.state != DiskState::kUp || !diskUp(disk.id)) continue;
+            const std::string& domain = server->domain.empty() ? server->name : server->domain;
+            const DiskHint& hint = *diskHints_[disk.id.value];
+            live.insert(domain);
+            const bool reported = hint.free != 0 || hint.used != 0;
+            if (!reported || hint.free >= geometry::blockLength(g, span)) with_room.insert(domain);
+        }
+        const u32 least = std::min<u32>(g.blocks(), g.data + 1u);
+        if (with_room.size() >= least) return;
+        works_ = false;
+        const bool full = live.size() >= least;
+        troubles_.push_back(fmt::format("Long files cannot be written: the scheme {}+{} needs {} failure domains, and {} {}",
+                                        g.data, g.parity, least, full ? with_room.size() : live.size(),
+                                        full ? "have room. Add disks, or remove files and `skua purge -r` their directory."
+                                             : "take blocks. Bring the missing disks back, or add disks."));
+    }
+
     Json machines() {
         std::map<std::string, Json> byHost;
         for (const ServerRow& server : map_.servers) {
@@ -110,10 +157,11 @@ private:
                 one["operations"] = at->second;
             machine["servers"].push_back(std::move(one));
             if (!up) {
-                troubles_.push_back(fmt::format("The server {} at {} does not answer.", server.name, server.address.text));
+                troubles_.push_back(
+                    fmt::format("The server {} at {} does not answer. {}", server.name, server.address.text, howToStart(server)));
             } else if (hints_[server.id.value]->low) {
                 works_ = false;
-                troubles_.push_back(fmt::format("The metadata disk of {} is almost full.", server.name));
+                troubles_.push_back(fmt::format("The metadata disk of {} is almost full. Free space on that disk.", server.name));
             }
         }
         Json all = Json::array();
@@ -146,15 +194,8 @@ private:
                 one["written_bytes"] = info->second.written_bytes;
                 one["errors"] = info->second.errors;
             }
-            if (!up) {
-                if (serverUp(disk.server))
-                    troubles_.push_back(fmt::format("Disk {} of {} does not answer.", disk.id.value, nameOf(disk.server)));
-            } else if (drained_.contains(disk.id.value)) {
-                one["drained"] = true;
-            } else if (disk.state != DiskState::kUp) {
-                troubles_.push_back(
-                    fmt::format("Disk {} of {} is {}.", disk.id.value, nameOf(disk.server), nameOfState(disk.state)));
-            }
+            if (up && drained_.contains(disk.id.value)) one["drained"] = true;
+            else if (up ? disk.state != DiskState::kUp : serverUp(disk.server)) troubles_.push_back(troubleOf(disk));
             all.push_back(std::move(one));
         }
         return all;
@@ -175,27 +216,60 @@ private:
             const std::string name = nameOfGroup(group.id);
             if (leader.empty()) {
                 works_ = false;
-                troubles_.push_back(fmt::format("The metadata group {} has no leader.", name));
+                troubles_.push_back(
+                    fmt::format("The metadata group {} has no leader. A majority of its servers must run.", name));
             } else if (there < wanted) {
-                troubles_.push_back(fmt::format("The metadata group {} has only {} of {} members.", name, there, wanted));
+                troubles_.push_back(fmt::format("The metadata group {} has only {} of {} members. Start its servers, or add one.",
+                                                name, there, wanted));
             }
             all.push_back({{"name", name}, {"leader", leader}, {"there", there}, {"wanted", wanted}});
         }
+        const auto made = [](const GroupRow& group) { return group.id != kRegistryGroup && group.formatted; };
+        if (std::ranges::count_if(map_.groups, made) <= map_.shards) {
+            works_ = false;
+            troubles_.push_back(
+                "Not all metadata groups exist yet. The registry makes them when skua-shard and skua-cdc run on the metadata "
+                "machines.");
+        }
         return all;
+    }
+
+    // A word or two, and an explanation that may be empty. Shards count spans only for disks that are dead or draining.
+    std::pair<std::string, std::string> repairState() const {
+        const RepairWork& r = seen_.repair;
+        const auto undecided = [&](const DiskRow& disk) {
+            return !diskUp(disk.id) && disk.state != DiskState::kDead && !drained_.contains(disk.id.value);
+        };
+        if (r.spans > 0) return {"running", ""};
+        if (r.unreadable > 0) return {"not possible", fmt::format("{} parts have too few blocks left.", r.unreadable)};
+        if (r.blocked > 0) return {"blocked", fmt::format("{} parts need a disk in another failure domain.", r.blocked)};
+        if (const auto disk = std::ranges::find_if(map_.disks, undecided); disk != map_.disks.end())
+            return {"not begun", fmt::format("Disk {0} is missing, but not declared dead yet. If it is lost, "
+                                             "`skua admin confirm-dead --disk {0}` begins the repair now.",
+                                             disk->id.value)};
+        if (!r.complete || std::ranges::count(r.referred, 0) < std::ssize(r.referred))
+            return {"checking", "The shards are looking for files that miss blocks."};
+        return {"nothing to do", ""};
     }
 
     Json repair() {
         const RepairWork& r = seen_.repair;
         if (r.unreadable > 0)
             troubles_.push_back(
-                fmt::format("{} parts of files cannot be read, because too few of their blocks are left.", r.unreadable));
+                fmt::format("{} parts of files cannot be read, because too few of their blocks are left. Bring dead disks back "
+                            "if you can; `skua find --endangered` lists the files.",
+                            r.unreadable));
         if (r.blocked > 0)
-            troubles_.push_back(
-                fmt::format("Repair of {} parts of files waits for a disk in another failure domain.", r.blocked));
+            troubles_.push_back(fmt::format(
+                "Repair of {} parts of files waits for a disk in another failure domain. Bring a disk back, or add one.",
+                r.blocked));
         if (!r.known) return nullptr;
         Json left;
         if (r.complete && r.spans > 0 && r.spans_per_hour > 0) left = std::max<u64>(1, r.spans * 3600 / r.spans_per_hour);
-        return {{"spans", r.spans}, {"bytes_per_s", r.bytes_per_s}, {"seconds_left", left}, {"complete", r.complete}};
+        const auto [state, why] = repairState();
+        return {{"spans", r.spans},     {"bytes_per_s", r.bytes_per_s},
+                {"seconds_left", left}, {"complete", r.complete},
+                {"state", state},       {"why", why}};
     }
 
     const Seen& seen_;

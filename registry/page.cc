@@ -178,7 +178,7 @@ function show(now) {
   const led = now.groups.filter(g => g.leader && g.there >= g.wanted).length;
   const count = (name, good, all) => box("card", text("dim small", name), text("figure " + (good < all ? "warn" : ""), `${good} of ${all}`));
   const work = now.repair;
-  const repair = !work ? "unknown" : work.spans ? `${work.complete ? "" : "at least "}${work.spans} parts` : "nothing to do";
+  const repair = !work ? "unknown" : work.spans ? `${work.complete ? "" : "at least "}${work.spans} parts` : work.state;
   const left = work && work.seconds_left ? `, ${span(work.seconds_left)} left` : "";
   byId("summary").replaceChildren(
     count("Servers up", up(servers), servers.length),
@@ -187,7 +187,8 @@ function show(now) {
     box("card", text("dim small", "Space used"), text("figure", bytes(space.used)), bar(space.used / Math.max(1, space.capacity)),
         text("small dim", `${bytes(space.free)} free of ${bytes(space.capacity)}`)),
     box("card", text("dim small", "Repair"), text("figure", repair),
-        text("small dim", work && work.spans ? bytes(work.bytes_per_s) + "/s" + left : ""), chart("Parts of files to repair", ["repair", "write"])),
+        text("small dim", work && work.spans ? bytes(work.bytes_per_s) + "/s" + left : ""),
+        text("small dim", work ? work.why : "Not all shards answer."), chart("Parts of files to repair", ["repair", "write"])),
     box("card", text("dim small", "Read from disks"), text("figure", bytes(r.read) + "/s"), chart("Bytes read", ["read", "read"])),
     box("card", text("dim small", "Written to disks"), text("figure", bytes(r.write) + "/s"), chart("Bytes written", ["write", "write"])),
     box("card", text("dim small", "Requests"), text("figure", Math.round(r.operations) + "/s"), chart("Requests", ["operations", "read"])));

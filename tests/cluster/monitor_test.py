@@ -122,7 +122,7 @@ def in_chromium(scratch, address, *what):
     """The page with all that its script has done. The browser may reach nothing but this machine."""
     browser = shutil.which("chromium")
     if not browser:
-        raise Skip("chromium is not installed")
+        raise Skip("chromium is missing; `make deps` installs it")
     flags = ("--headless=new", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-background-networking",
              "--disable-component-update", "--disable-sync", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
              f"--user-data-dir={scratch}/browser", "--virtual-time-budget=7000")
@@ -130,7 +130,7 @@ def in_chromium(scratch, address, *what):
 
 
 @promise
-def the_web_page_shows_names_as_text():
+def the_web_page_shows_names_as_text_and_says_what_to_do_about_a_missing_disk():
     with Cluster(disks=3, shards=1) as c:
         place = f"{c.dir}/run/blocks-2.cmd"
         with open(place, encoding="utf-8") as f:
@@ -147,7 +147,12 @@ def the_web_page_shows_names_as_text():
         healthy = lambda page: ">Healthy</h1>" in page and page
         page = wait_for(lambda: healthy(in_chromium(c.scratch, address, "--dump-dom")), 60, "the page of a healthy cluster")
         assert "&lt;b&gt;x&lt;/b&gt;" in page and "<b>" not in page.replace("<body>", ""), page
-        assert "3 of 3" in page, page
+        assert "3 of 3" in page and ">nothing to do<" in page, page
+        c.kill("blocks-1")
+        overview_when(address, lambda now: now["health"] == "degraded", "the disk that is missing")
+        degraded = lambda page: ">Degraded</h1>" in page and page
+        page = wait_for(lambda: degraded(in_chromium(c.scratch, address, "--dump-dom")), 60, "the page of a degraded cluster")
+        assert ">nothing to do<" not in page and "confirm-dead --disk" in page and "skua cluster start blocks-1" in page, page
 
 
 @promise
@@ -157,6 +162,10 @@ def each_registry_server_has_the_page_and_says_when_nobody_leads():
         follower = next(m for m in registry["members"] if m != registry["leader"])
         address = watched(c, follower)
         overview_when(address, lambda now: now["health"] == "healthy", "a healthy cluster")
+        c.skua("policy", "set", "/", "scheme=4+2", "--force")
+        overview_when(address, lambda now: any("the scheme 4+2 needs 5" in t for t in now["troubles"]), "the root's new scheme")
+        c.skua("policy", "set", "/", "scheme=")
+        overview_when(address, lambda now: now["health"] == "healthy", "the first scheme again")
         c.kill("blocks-1")
         overview_when(address, lambda now: now["health"] == "degraded" and any("blocks-1" in t for t in now["troubles"]), "the server that is away")
         for name in registry["members"]:
