@@ -235,7 +235,8 @@ Task<Result<Attributes>> Editor::writeSpans(FileReader& base, Picture& picture) 
     if (covered > 0) { CO_TRY(ranges, co_await rangesToWrite(base, plan)); }
     // A reservation covers neither the neighbouring bytes in `ranges`, nor the extra copies of short spans.
     bool affordable = true;
-    if (edit_.reserved && plan.cuts) affordable = co_await client_.claims.takeSpare(2 * ranges.bytes());
+    const FullSpan span(policy_);
+    if (edit_.reserved && plan.cuts) affordable = co_await client_.claims.takeSpare(2 * ranges.bytes(), span);
     if (!affordable) ranges = plan.changed;
     CO_TRY(id_, co_await client_.metadata.reservations().take(edit_.inode.shard()));
     SpanQueue queue(client_, id_, base.content(), affordable ? policy_ : withLeastSpace(policy_));

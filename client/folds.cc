@@ -50,7 +50,8 @@ Task<Result<>> foldWindow(Client& client, InodeId inode, Policy policy, u64 offs
     EditPlan plan{{}, file.size(), geometry::maxSpan(policy)};
     CO_TRY(plan.changed, co_await patchedIn(file, offset, std::min(file.size(), offset + shard::kPatchWindow)));
     CO_TRY(const Ranges ranges, co_await rangesToWrite(file, plan));
-    CO_TRY_OK(co_await client.claims.admit(ranges.bytes()));
+    const FullSpan span(policy);
+    CO_TRY_OK(co_await client.claims.admit(ranges.bytes(), span));
     CO_TRY(const NewId id, co_await client.metadata.reservations().take(inode.shard()));
     auto done = co_await writeFold(client, file, ranges, policy, id);
     if (done.code() == Code::Expired) client.metadata.reservations().drop(inode.shard(), id.reservation());

@@ -170,13 +170,15 @@ Task<Result<RowCells>> readRow(Client& client, Row row) {
         const u64 running = job->asked & ~job->good & ~job->bad;
         if (running == 0 && !more) {
             job->over = true;
-            if (job->away) co_return Error(Code::Unavailable, "too few block services answer");
+            if (job->away && (job->wrong || job->missing != 0))
+                co_return Error(Code::Unavailable, "blocks are damaged or gone on disks that respond");
+            if (job->away) co_return Error(Code::Unavailable, "requests for the blocks have failed");
             if (job->missing != 0) co_return Error(Code::NotFound, "too few blocks are where the metadata says");
             co_return Error(Code::Corrupt, job->wrong ? "too few undamaged blocks are left" : "too few blocks are left");
         }
         if (client.clock.now() >= job->row.until) {
             job->over = true;
-            co_return Error(Code::Unavailable, "too few block servers respond in time");
+            co_return Error(Code::Unavailable, "too few blocks have arrived in time");
         }
         // The next moment at which somebody becomes late.
         const u64 now = client.clock.now().value, soft = client.services.hedgeAfter();

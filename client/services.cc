@@ -108,20 +108,27 @@ void Services::refused(BlockServiceId service, u64 bytes) {
     const bool before = h.refused_until.value > clock_.now().value;
     h.refused_bytes = before ? std::min(h.refused_bytes, bytes) : bytes;
     h.refused_until = Monotonic{clock_.now().value + kRefusedFor};
+    candidatesEdition_ = ~0ull;
+    if (bytes == 0) return; // that says nothing about its room
     if (!before) h.room = 0;
     h.room_until = h.refused_until;
-    candidatesEdition_ = ~0ull;
 }
 
-Task<> Services::askForRoom(BlockServiceId service) {
+Task<> Services::askForRoom(BlockServiceId service, u64 bytes) {
     Health& h = health_[service.value];
     const Service* known = cluster_.service(service);
     const bool refused = h.refused_until > clock_.now() && h.refused_bytes != 0;
-    if (!known || h.failures != 0 || (!refused && known->free >= kNearlyFull)) co_return Ok{};
+    h.written += bytes;
+    if (!known || h.failures != 0) co_return Ok{};
+    // A fast writer can fill a disk between two reports, so what it has written counts, too.
+    const u64 last_heard = h.room_until.value == 0 ? known->free : std::min(known->free, h.room);
+    if (!refused && last_heard >= kNearlyFull + h.written) co_return Ok{};
+    h.written = 0;
     blocks::Info request;
     request.service = service;
     const auto answer = co_await ask(service, request, Buffer(), 2 * kSecond);
     if (!answer || answer->reply.disks.empty()) co_return Ok{};
+    // This holds until the registry has given hints that are surely newer.
     h.room = answer->reply.disks[0].free;
     h.room_until = Monotonic{clock_.now().value + kRefusedFor};
     candidatesEdition_ = ~0ull;
@@ -239,7 +246,7 @@ const std::vector<Candidate>& Services::candidates() {
     for (const Candidate& c : candidates_)
         if (c.writable) {
             u64 said = all.at(c.service.value).free;
-            if (const auto h = health_.find(c.service.value); h != health_.end() && h->second.room_until.value > now)
+            if (const auto h = health_.find(c.service.value); h != health_.end() && h->second.room_until > cluster_.hintsHeard())
                 said = std::min(said, h->second.room);
             said = std::max(said, kTriedUnsaid);
             room[c.domain] = std::max(room[c.domain], std::min(c.free, said));
@@ -312,6 +319,7 @@ Services::Shortage Services::shortage(u64 bytes) {
     s.live = static_cast<u32>(live.size());
     hoped.insert(live.begin(), live.end());
     s.hoped = static_cast<u32>(hoped.size());
+    s.closed = static_cast<u32>(closed.size());
     s.with_room = static_cast<u32>(with_room.size());
     const auto name = [&](const char* what, const std::vector<BlockServiceId>& disks) {
         if (disks.empty()) return;
@@ -329,9 +337,14 @@ Result<> Services::takes(const Geometry& geometry, u64 bytes) {
     const u32 least = leastDomains(geometry);
     const Shortage s = shortage(bytes);
     const std::string wanted = std::to_string(least), there = " of " + std::to_string(s.domains);
-    if (s.live < least)
-        return Error(Code::Io, "too few disks can be written: " + wanted + " are needed in different failure domains, but only " +
-                                   std::to_string(s.live) + there + " respond" + s.why);
+    if (s.live < least) {
+        const std::string have = s.domains < least
+                                     ? "the cluster has only " + std::to_string(s.domains) +
+                                           "; add disks, or choose a narrower scheme with `skua policy set`"
+                                     : "only " + std::to_string(s.live) + there + (s.closed > 0 ? " take blocks" : " respond");
+        return Error(Code::Io,
+                     "too few disks can be written: " + wanted + " are needed in different failure domains, but " + have + s.why);
+    }
     if (s.with_room < least)
         return Error(Code::NoSpace, wanted + " disks in different failure domains must have room, but only " +
                                         std::to_string(s.with_room) + there + " have" + s.why +

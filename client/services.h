@@ -67,8 +67,9 @@ public:
     std::string describe(BlockServiceId service);
     // It takes no blocks of so many bytes (0: none at all): no candidate for those for 5 s.
     void refused(BlockServiceId service, u64 bytes);
-    // After each block: asks a nearly full disk how much room it has left, because its report is seconds old.
-    Task<> askForRoom(BlockServiceId service);
+    // After each block of `bytes`: asks a disk that may be nearly full how much room it has left, because its report is seconds
+    // old.
+    Task<> askForRoom(BlockServiceId service, u64 bytes);
     // Where blocks can go now; rebuilt when the map changes. Latencies are as seen from here.
     const std::vector<Candidate>& candidates();
     // Those too that failed lately but that the map calls up: better tried than a block left out.
@@ -79,6 +80,7 @@ public:
         u32 live = 0;      // of those, with a disk that answers and takes blocks, if it has room
         u32 hoped = 0;     // of those, with such a disk or one that does not answer and is not lost
         u32 with_room = 0; // of those, that have room
+        u32 closed = 0;    // disks that respond, but take no blocks
         std::string why;   // "; do not answer: 2 5; full: 3", or empty
     };
     Shortage shortage(u64 bytes);
@@ -133,6 +135,7 @@ private:
         u64 refused_bytes = 0; // until then
         u64 room = 0;          // what askForRoom() has heard
         Monotonic room_until;
+        u64 written = 0; // bytes of blocks since then
         bool probing = false;
         bool takesNothing(u64 now) const { return refused_until.value > now && refused_bytes == 0; }
     };

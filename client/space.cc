@@ -30,11 +30,17 @@ Task<> addWaitingOf(Client& client, ShardId shard, WaitingSpace& sum) {
 
 } // namespace
 
-FsSpace spaceOnDisks(Cluster& cluster) {
+FullSpan::FullSpan(const Policy& resolved) : length(geometry::maxSpan(resolved)), geometry(geometry::choose(resolved, length)) {}
+
+u64 inSameSpace(u64 bytes, const FullSpan& from, const FullSpan& to) {
+    const u64 times = u64{from.geometry.blocks()} * to.geometry.data, by = u64{from.geometry.data} * to.geometry.blocks();
+    if (bytes / by >= kMaxFileSize / times) return kMaxFileSize;
+    return bytes / by * times + bytes % by * times / by;
+}
+
+FsSpace spaceOnDisks(Cluster& cluster, const FullSpan& span) {
     FsSpace s;
-    const Policy& policy = cluster.defaultPolicy();
-    const u32 span = geometry::maxSpan(policy);
-    const Geometry g = geometry::choose(policy, span);
+    const Geometry& g = span.geometry;
     std::map<std::string, u64> free, capacity; // by failure domain
     for (const auto& [id, service] : cluster.services()) {
         if (service.state == registry::DiskState::kRemoved) continue;
@@ -47,32 +53,37 @@ FsSpace spaceOnDisks(Cluster& cluster) {
         if (service.state != registry::DiskState::kUp) continue;
         s.free += service.free;
         // A long file cannot use what is left on a disk without room for its block.
-        if (service.free < geometry::blockLength(g, span)) s.disks_full++;
+        if (service.free < geometry::blockLength(g, span.length)) s.disks_full++;
         else free[service.domain] += service.free;
     }
-    const u32 least = std::min<u32>(g.blocks(), g.data + 1u); // as the writer
     const auto logical = [&](const std::map<std::string, u64>& domains) {
         std::vector<u64> bytes;
         for (const auto& [name, n] : domains) bytes.push_back(n);
-        return roomPerBlock(std::move(bytes), g.blocks(), least) * g.data;
+        return roomPerBlock(std::move(bytes), g.blocks(), leastDomains(g)) * g.data;
     };
     s.free_logical = logical(free);
     s.capacity_logical = logical(capacity);
     return s;
 }
 
-Task<Result<FsSpace>> askSpace(Client& client) {
-    (void)co_await client.cluster.refresh();
-    FsSpace s = spaceOnDisks(client.cluster);
+FsSpace knownSpace(Client& client, const FullSpan& span) {
+    FsSpace s = spaceOnDisks(client.cluster, span);
     if (metadataIsFull(client.cluster)) s.free_logical = 0;
+    s.claimed = client.claims.total(span);
+    s.free_logical -= std::min(s.free_logical, s.claimed);
+    return s;
+}
+
+Task<Result<FsSpace>> askSpace(Client& client, std::optional<FullSpan> span) {
+    (void)co_await client.cluster.refresh();
     CO_TRY(auto usage, co_await client.metadata.usage());
+    co_await client.claims.refresh();
+    FsSpace s = knownSpace(client, span.value_or(FullSpan(client.cluster.defaultPolicy())));
     s.inodes = usage.inodes;
     s.files = usage.files;
     s.directories = usage.directories;
     s.bytes = usage.bytes;
     s.past_bytes = usage.past_bytes;
-    s.claimed = co_await client.claims.total();
-    s.free_logical -= std::min(s.free_logical, s.claimed);
     co_return s;
 }
 

@@ -5,7 +5,6 @@
 #include "client/client.h"
 #include "client/space.h"
 #include "core/base/log.h"
-#include "core/data/geometry.h"
 
 namespace skua::client {
 
@@ -57,7 +56,7 @@ Task<> SpaceWait::askShards() {
         outlook.garbage_blocks = usage->garbage_blocks;
         outlook.soon =
             (waiting.past_in_ns && *waiting.past_in_ns <= kMinute) || (replaced > 0 && waiting.replaced_for_ns <= kMinute);
-        outlook.disks_up = spaceOnDisks(client_.cluster).disks_up;
+        outlook.disks_up = spaceOnDisks(client_.cluster, FullSpan(client_.cluster.defaultPolicy())).disks_up;
         patience_.hear(now, outlook);
     }
     asking_ = false;
@@ -108,17 +107,21 @@ Task<bool> SpaceWait::pauseForParity(Monotonic since) {
     co_return true;
 }
 
-// It refuses only clear cases. Free space is known for the default scheme, and only while no disk is away or erasing.
+// It refuses only clear cases. Free space is known only while no disk is away or erasing.
 Task<Result<>> SpaceWait::checkFile(Policy policy, u64 bytes) {
-    if (bytes < kWorthACheck || bytes <= spaceOnDisks(client_.cluster).free_logical) co_return Ok{};
-    const u32 span = geometry::maxSpan(policy);
-    if (!(geometry::choose(policy, span) == geometry::choose(client_.cluster.defaultPolicy(), span))) co_return Ok{};
+    const FullSpan span(policy);
+    if (bytes < kWorthACheck || bytes <= spaceOnDisks(client_.cluster, span).free_logical) co_return Ok{};
     const WaitingSpace waiting = co_await askWaitingSpace(client_);
     const auto usage = co_await client_.metadata.usage();
     if (!usage || usage->garbage_blocks > 0 || usage->past_bytes == 0) co_return Ok{};
     (void)co_await client_.cluster.refresh();
-    const FsSpace space = spaceOnDisks(client_.cluster);
-    const u64 most = space.free_logical + usage->past_bytes + waiting.replaced_bytes;
+    const FsSpace space = spaceOnDisks(client_.cluster, span);
+    // The schemes of past versions are not known. This takes the map's scheme or the average of all files, whichever frees more.
+    const double raw_per_byte = static_cast<double>(space.used) / static_cast<double>(usage->bytes + usage->past_bytes);
+    const auto raw = static_cast<u64>(raw_per_byte * static_cast<double>(usage->past_bytes));
+    const u64 past = std::max(raw / span.geometry.blocks() * span.geometry.data,
+                              inSameSpace(usage->past_bytes, FullSpan(client_.cluster.defaultPolicy()), span));
+    const u64 most = space.free_logical + past + waiting.replaced_bytes;
     if (space.disks_up < space.disks || bytes <= most + most / 4) co_return Ok{};
     co_return Error(Code::NoSpace, fmt::format("the file has {} MiB, but only {} MiB would fit even without past versions; "
                                                "remove files, or add disks",

@@ -248,7 +248,7 @@ Task<> driveBlock(std::shared_ptr<SpanJob> job, u32 index) {
     }
     for (std::size_t i = 0; i < block.attempts.size(); i++) {
         const BlockServiceId disk = block.attempts[i]->service;
-        co_await services.askForRoom(disk);
+        co_await services.askForRoom(disk, job->block_length);
     }
     block.settled = true;
     job->changed.pulse();

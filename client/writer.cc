@@ -109,8 +109,9 @@ Task<Result<u64>> FileWriter::appendFrom(const StripeRead& read, u64 at, u64 byt
 Task<Result<>> FileWriter::checkSpace() {
     const u64 more = inSpans_ - std::exchange(admitted_, inSpans_);
     if (more == 0) co_return Ok{};
+    const FullSpan span(policy_);
     for (const Monotonic since = client_.clock.now();;) {
-        const auto admitted = co_await client_.claims.admit(more);
+        const auto admitted = co_await client_.claims.admit(more, span);
         if (admitted) break;
         const bool again = co_await client_.spaceWait.pause(since);
         if (!again) co_return admitted;

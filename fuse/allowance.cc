@@ -71,8 +71,9 @@ Task<Result<>> Allowance::admit(NodePtr node, u64 from, u64 to) {
     CO_TRY_OK(fits);
     // A file with a promise may also overwrite what it has written, as far as the disks allow.
     const bool in_blocks = std::max(to, node->content->size()) > kMaxInline;
-    if (has_promise && (covered == to - from || to <= node->content->size())) mount_.client.claims.wrote(to - from);
-    else if (in_blocks) { CO_TRY_OK(co_await mount_.client.claims.admit(to - from - covered)); }
+    const client::FullSpan span(mount_.client.metadata.lastPolicyOf(node->dir));
+    if (has_promise && (covered == to - from || to <= node->content->size())) mount_.client.claims.wrote(to - from, span);
+    else if (in_blocks) { CO_TRY_OK(co_await mount_.client.claims.admit(to - from - covered, span)); }
     if (covered > 0) node->content->usesReservedSpace();
     release(*node, from, to);
     co_return Ok{};
@@ -87,8 +88,11 @@ Task<Result<>> Allowance::promise(NodePtr node, u64 from, u64 to, bool zeroed) {
         for (const auto& range : before->second.holes) holes.remove(range.first, range.second);
     if (holes.bytes() == 0) co_return Ok{};
     CO_TRY_OK(co_await checkQuota(node, holes.bytes() - std::min(holes.bytes(), stored)));
-    CO_TRY_OK(co_await mount_.client.claims.claim(holes.bytes()));
-    Promise& promise = promises_.try_emplace(node->ino, Promise{node, quotaOf(*node), {}}).first->second;
+    const Policy policy = co_await mount_.policyFor(node);
+    const auto earlier = promises_.find(node->ino);
+    const client::FullSpan span = earlier == promises_.end() ? client::FullSpan(policy) : earlier->second.span;
+    CO_TRY_OK(co_await mount_.client.claims.claim(holes.bytes(), span));
+    Promise& promise = promises_.try_emplace(node->ino, Promise{node, quotaOf(*node), span, {}}).first->second;
     for (const auto& range : holes) promise.holes.add(range.first, range.second);
     promisedByQuota_[promise.quota] += holes.bytes();
     if (!std::exchange(keeping_, true)) mount_.start(keepPromises());
@@ -101,7 +105,7 @@ void Allowance::release(const Node& node, u64 from, u64 to) {
     Promise& promise = at->second;
     const u64 before = promise.holes.bytes();
     promise.holes.remove(from, to);
-    mount_.client.claims.release(before - promise.holes.bytes());
+    mount_.client.claims.release(before - promise.holes.bytes(), promise.span);
     promisedByQuota_[promise.quota] -= before - promise.holes.bytes();
     if (promise.holes.bytes() == 0) promises_.erase(at);
 }

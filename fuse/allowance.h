@@ -7,6 +7,7 @@
 #include <map>
 #include <set>
 #include "client/ranges.h"
+#include "client/space.h"
 #include "fuse/nodes.h"
 
 namespace skua::fuse {
@@ -29,6 +30,7 @@ private:
     struct Promise {
         NodePtr node;
         InodeId quota;
+        client::FullSpan span; // the scheme of the claim
         client::Ranges holes;
     };
     InodeId quotaOf(const Node& node) const;

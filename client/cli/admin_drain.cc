@@ -20,7 +20,18 @@ Task<Result<>> set(Client& client, BlockServiceId disk, DiskState state) {
     co_return Ok{};
 }
 
-// A drain must leave enough failure domains to write files with the default policy.
+// If the root's shard is away, the map's scheme is used instead. That one can be a few seconds old.
+Task<> learnRootPolicy(Client& client) {
+    const net::CallerLimits usual = client.metadata.caller().limits();
+    net::CallerLimits brief = usual;
+    brief.total_ns = 3 * kSecond;
+    client.metadata.caller().setLimits(brief);
+    (void)co_await client.metadata.policyOf(kRoot, true);
+    client.metadata.caller().setLimits(usual);
+    co_return Ok{};
+}
+
+// A drain must leave enough failure domains to write files with the root directory's policy.
 Result<> checkDomainsLeft(Client& client, const std::vector<NamedDisk>& leaving) {
     std::set<std::string> before, after;
     for (const auto& [id, disk] : client.cluster.services()) {
@@ -28,7 +39,7 @@ Result<> checkDomainsLeft(Client& client, const std::vector<NamedDisk>& leaving)
         before.insert(disk.domain);
         if (std::ranges::count(leaving, id, [](const NamedDisk& d) { return d.row.id.value; }) == 0) after.insert(disk.domain);
     }
-    const Policy& policy = client.cluster.defaultPolicy();
+    const Policy& policy = client.metadata.lastPolicyOf(kRoot);
     const Geometry g = geometry::choose(policy, geometry::maxSpan(policy));
     if (after == before || after.size() >= g.blocks()) return Ok{};
     const std::string left = fmt::format("the scheme {}+{} needs {} failure domains, and this drain leaves {}", g.data, g.parity,
@@ -42,6 +53,7 @@ Result<> checkDomainsLeft(Client& client, const std::vector<NamedDisk>& leaving)
 Task<Result<>> drain(Client& client, std::string text) {
     CO_TRY_OK(co_await client.cluster.refresh());
     CO_TRY(const auto disks, disksNamed(client.cluster.map(), text));
+    co_await learnRootPolicy(client);
     CO_TRY_OK(checkDomainsLeft(client, disks));
     for (const NamedDisk& disk : disks) {
         if (disk.row.state == DiskState::kDead) {

@@ -156,6 +156,16 @@ std::string tooWide(Client& client, const std::vector<SchemeStep>& scheme) {
     return "";
 }
 
+// The root has its own span from the start. Unless somebody has chosen another one, the span follows the scheme.
+void adjustSpan(Policy& own, const Policy& before, const std::vector<std::string>& settings) {
+    const auto usualSpan = [](Policy policy) {
+        policy.span = 0;
+        return policy.scheme.empty() ? 0 : geometry::maxSpan(policy);
+    };
+    const bool named = std::ranges::any_of(settings, [](const std::string& one) { return one.starts_with("span="); });
+    if (!named && before.span == usualSpan(before)) own.span = usualSpan(own);
+}
+
 // A new cluster reaches its level some seconds after its start.
 Task<bool> shardsKnowQuotas(Client& client) {
     const Monotonic until{client.clock.now().value + 20 * kSecond};
@@ -184,6 +194,7 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     for (const std::string& one : settings) CO_TRY_OK(apply(own, one));
     std::string why = geometry::objection(own);
     const bool other = !(own.scheme == policy->own.scheme);
+    if (why.empty() && other && dir == kRoot) adjustSpan(own, policy->own, settings);
     if (why.empty() && other && !force) why = tooWide(client, own.scheme);
     if (!why.empty()) co_return Error(Code::Invalid, path + ": " + why);
     const bool names_quota = std::ranges::any_of(settings, [](const std::string& one) { return one.starts_with("quota"); });

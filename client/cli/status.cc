@@ -117,12 +117,18 @@ bool allLed(const Client& client) {
     });
 }
 
+// A new cluster makes the groups of its shards and of the coordinator when their servers have registered.
+u32 missingGroups(const registry::ClusterMap& map) {
+    const auto made = [](const registry::GroupRow& g) { return g.id != kRegistryGroup && g.formatted; };
+    return map.shards + 1u - static_cast<u32>(std::ranges::count_if(map.groups, made));
+}
+
 // Fills in the report; what the servers said of themselves is asked before.
 Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> troubles, std::vector<MountPoint> mounts,
                       StatusReport& report) {
     CO_TRY_OK(co_await client.cluster.refresh());
     // Leaders change, and that is no trouble: only who is still missing after a moment is.
-    for (int i = 0; i < kLooks && !allLed(client); i++) {
+    for (int i = 0; i < kLooks && (missingGroups(client.cluster.map()) > 0 || !allLed(client)); i++) {
         Sleep nap(client.clock, 100 * kMillisecond);
         co_await nap;
         CO_TRY_OK(co_await client.cluster.refresh());
@@ -130,15 +136,19 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     registry::ClusterMap map = client.cluster.map();
     const auto hints = client.cluster.serverHints();
     // A shard that nobody leads would be asked for minutes; that it has no leader is what is to be told.
-    const bool all_led = allLed(client);
-    FileSystem fs(client);
-    Result<client::FsSpace> space = Error(Code::Unavailable, "a group has no leader");
+    const u32 missing_groups = missingGroups(map);
+    const bool all_led = missing_groups == 0 && allLed(client);
+    Result<client::FsSpace> space =
+        Error(Code::Unavailable, missing_groups > 0 ? "not all metadata groups exist yet" : "a group has no leader");
     client::WaitingSpace to_be_freed;
     if (all_led) {
         net::CallerLimits limits = client.metadata.caller().limits();
         limits.total_ns = kSpaceLimit;
         client.metadata.caller().setLimits(limits);
-        space = co_await fs.space();
+        const auto of_root = co_await client.metadata.policyOf(kRoot, true);
+        const std::optional<client::FullSpan> span(client.metadata.lastPolicyOf(kRoot));
+        if (of_root) space = co_await client::askSpace(client, span);
+        else space = of_root.error();
         if (space) to_be_freed = co_await client::askWaitingSpace(client);
     }
     UpgradeFacts upgrade; // to the cluster's next level
@@ -169,7 +179,7 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     u64 servers_up = 0, disks_fine = 0, led = 0, whole = 0; // whole: groups with all their members
     bool low = false;
     std::set<std::string> silent; // failure domains
-    const Policy& policy = client.cluster.defaultPolicy();
+    const Policy& policy = client.metadata.lastPolicyOf(kRoot);
     const u32 span = geometry::maxSpan(policy);
     const u32 parity = std::min(geometry::choose(policy, 1).parity, geometry::choose(policy, span).parity);
     const u32 longest_block = geometry::blockLength(geometry::choose(policy, span), span);
@@ -280,6 +290,7 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
                          disks_fine == map.disks.size() && whole == map.groups.size();
     out["healthy"] = healthy;
     out["degraded"] = works && !healthy;
+    out["missing_groups"] = missing_groups;
     out["writable"] = written.has_value();
     out["level"] = upgrade.levels ? nlohmann::json(levels.level) : nlohmann::json(); // null: not known
     if (upgrade.levels && levels.under_way) out["upgrade"] = {{"state", levels.headline}, {"waits", levels.waits}};

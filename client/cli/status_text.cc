@@ -186,6 +186,11 @@ struct Problems {
             if (!trouble.empty()) add("the copy of one member does not work: " + trouble, name);
         }
         std::string text;
+        if (const u64 missing = f.value("missing_groups", u64{0}))
+            text += fmt::format(
+                "the cluster is waiting for {}; the registry makes them when skua-shard and skua-cdc run on the metadata "
+                "machines\n",
+                counted(missing, "metadata group"));
         for (const auto& [problem, names] : found)
             text += fmt::format("metadata group{} {}: {}\n", names.size() == 1 ? "" : "s", joined(names), problem);
         return text;

@@ -10,11 +10,15 @@ namespace skua::fuse {
 namespace {
 constexpr u64 kBlock = 4096;
 
+void setSizes(struct statvfs& st, const client::FsSpace& space) {
+    st.f_blocks = space.capacity_logical / kBlock;
+    st.f_bfree = st.f_bavail = space.free_logical / kBlock;
+}
+
 struct statvfs shown(const client::FsSpace& space) {
     struct statvfs st{};
     st.f_bsize = st.f_frsize = kBlock;
-    st.f_blocks = space.capacity_logical / kBlock;
-    st.f_bfree = st.f_bavail = space.free_logical / kBlock;
+    setSizes(st, space);
     constexpr u64 kInodes = 1ull << 40; // as many as one likes
     st.f_files = kInodes;
     st.f_ffree = st.f_favail = kInodes - std::min(kInodes, space.inodes);
@@ -22,10 +26,12 @@ struct statvfs shown(const client::FsSpace& space) {
     return st;
 }
 
-// In a directory with a quota, the file system is as large as the quota.
+// The sizes hold for the directory's scheme. With a quota, the file system is as large as the quota.
 struct statvfs within(Mount& mount, InodeId dir) {
+    const Policy& policy = mount.client.metadata.lastPolicyOf(dir);
     struct statvfs st = mount.space;
-    const InodeId root = mount.client.metadata.lastPolicyOf(dir).quota_root;
+    setSizes(st, client::knownSpace(mount.client, client::FullSpan(policy)));
+    const InodeId root = policy.quota_root;
     const shard::Quota* quota = mount.client.metadata.quotas().last(root);
     if (quota && quota->limit.bytes != 0) {
         const u64 used = quota->used.bytes + mount.allowance.promisedIn(root);
@@ -40,7 +46,7 @@ struct statvfs within(Mount& mount, InodeId dir) {
     return st;
 }
 
-Task<> learnQuota(Mount& mount, InodeId dir, Mount::AskedPtr asked) {
+Task<> learnPolicy(Mount& mount, InodeId dir, Mount::AskedPtr asked) {
     client::Metadata& metadata = mount.client.metadata;
     const auto policy = co_await metadata.policyOf(dir, true);
     const bool limited = policy && !policy->quota_root.none();
@@ -55,7 +61,7 @@ Task<> statfs(Mount& mount, Request request, InodeId dir) {
     if (!quota) {
         quota = mount.quotaAsked[dir] = std::make_shared<Mount::Asked>();
         quota->since = mount.clock.now();
-        mount.start(learnQuota(mount, dir, quota));
+        mount.start(learnPolicy(mount, dir, quota));
     }
     auto heard = co_await mount.heardSoon(mount.spaceAsked, Mount::learnSpace);
     (void)co_await mount.waitBriefly(quota);

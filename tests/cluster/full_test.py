@@ -306,6 +306,16 @@ def a_database_that_takes_the_last_space_does_not_wait_for_the_few_blocks_it_has
 
 
 @promise
+def a_database_hears_that_it_is_full_before_the_disks_have_reported_what_its_mount_wrote():
+    """A fast machine fills the disks between two reports. Here the registry is stopped, so that no report arrives."""
+    def leave_16_mib_unreported(c, m):
+        c.wait_for_level()
+        c.kill("registry-0")
+        assert store(f"{m}/most", BYTES * 26)[0] == 0
+    assert grow_a_database_until_it_is_full(leave_16_mib_unreported) >= 3
+
+
+@promise
 def full_disks_take_writes_that_restore_what_a_file_contains():
     with Cluster(disks=6, shards=2, options=SMALL) as c:
         c.wait_for_level()
