@@ -1,20 +1,26 @@
 """A PostgreSQL server in a folder, for tests and benchmarks. It listens only on a socket of its own."""
 import glob, os, shutil, signal, subprocess, tempfile
 
-from harness import Skip, run, wait_for
+from harness import ROOT, Skip, run, wait_for
 
-PROGRAMS = max(glob.glob("/usr/lib/postgresql/*/bin/pgbench"), default="").removesuffix("/pgbench")
+UNPACKED = f"{ROOT}/build/postgresql"    # by tools/deps.sh, where it is not installed
 AS_USER = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"] if os.geteuid() == 0 else []  # it refuses to run as root
+
+
+def programs_under(root):
+    return max(glob.glob(f"{root}/usr/lib/postgresql/*/bin/pgbench"), default="").removesuffix("/pgbench")
 
 
 class Postgres:
     def __init__(self, folder, scale=1):
-        if not PROGRAMS:
-            raise Skip("PostgreSQL is not installed (Debian: postgresql)")
+        if not programs_under("") and not programs_under(UNPACKED):
+            raise Skip("PostgreSQL is missing; `make deps` fetches it")
         self.folder, self.scale, self.sockets, self.server = folder, scale, tempfile.mkdtemp(prefix="skua-pg-"), None
+        # The user that runs the server may be unable to reach this checkout.
+        self.programs = programs_under("") or programs_under(shutil.copytree(UNPACKED, f"{self.sockets}/programs", symlinks=True))
 
     def command(self, program, *args):
-        return [*AS_USER, "env", "-C", "/", f"PGHOST={self.sockets}", "PGDATABASE=postgres", f"{PROGRAMS}/{program}", *args]
+        return [*AS_USER, "env", "-C", "/", f"PGHOST={self.sockets}", "PGDATABASE=postgres", f"{self.programs}/{program}", *args]
 
     def run(self, program, *args, check=True):
         return run(*self.command(program, *args), check=check, timeout=300)

@@ -48,13 +48,17 @@ endif
 
 test-binaries: all $(UNIT_TESTS) $(SIM) $(TOOLS)
 
+# Programs that only tests use. `make` alone does not install them.
+test-tools: deps-quick
+	@tools/deps.sh
+
 # Each suite may be run alone: make test SUITES=unit,cluster
-test: test-binaries $(if $(SAN),,fuzz-binaries)
+test: test-tools test-binaries $(if $(SAN),,fuzz-binaries)
 	@python3 tests/run.py --build $(O) $(if $(SUITES),--suites "$(SUITES)") $(if $(SAN),--sanitized)
 # These build what they compare this tree with, need its programs only, and are not repeated with sanitizers.
 WITH_OTHERS := mutations upgrade
 USUAL := $(if $(SUITES),$(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES))),all)
-test-long: all $(if $(USUAL),test-binaries fuzz-binaries)
+test-long: test-tools all $(if $(USUAL),test-binaries fuzz-binaries)
 	@python3 tests/run.py --build $(O) --long $(if $(SUITES),--suites "$(SUITES)")
 ifneq ($(USUAL),)
 	+@$(MAKE) --no-print-directory SAN=address,undefined test
@@ -80,4 +84,4 @@ lint:
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')
 	@python3 tests/new_files.py
 
-.PHONY: test test-long test-binaries fuzz-binaries sim demo bench bench-record lint protocol
+.PHONY: test test-tools test-long test-binaries fuzz-binaries sim demo bench bench-record lint protocol

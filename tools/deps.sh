@@ -1,34 +1,59 @@
 #!/bin/sh
-# Installs the Debian packages that building, testing and using SkuaFS needs; --quick says nothing when all are there.
+# Installs what building, testing and using SkuaFS needs. It says nothing when all is there.
+# --quick leaves out what only single tests use. If one of those cannot be installed, its test is skipped and says why.
 # llvm-19 is for the sanitizers: it finds the names of functions, by which tests/tsan.supp knows them.
 set -eu
 packages="make git pkg-config python3 clang-19 lld-19 clang-format-19 clang-tidy-19 libclang-rt-19-dev llvm-19 librocksdb-dev liburing-dev
 libfuse3-dev fuse3 libisal-dev libssl-dev libxxhash-dev nlohmann-json3-dev libspdlog-dev libfmt-dev libcli11-dev libgtest-dev
 libbenchmark-dev librapidcheck-dev libjemalloc-dev libcpp-httplib-dev ccache spin fio sqlite3 rsync attr acl psmisc zstd
 dpkg-dev mmdebstrap systemd-container mypy python3-pip"
+# The libraries are PostgreSQL's.
+test_packages="gcc libc6-dev iproute2 e2fsprogs procps chromium libpq5 libreadline8 libxml2 libicu72 tzdata"
 stamp="build/.deps-ok"
 here=$(cksum < "$0")
 if [ "${1:-}" = --quick ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$here" ]; then exit 0; fi
-missing=""
-for p in $packages; do
-    [ "$(dpkg-query -W -f='${db:Status-Status}' "$p" 2>/dev/null || true)" = installed ] || missing="$missing $p"
-done
-if [ -n "$missing" ]; then
+
+as_root() {
+    if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
+}
+install_missing() {
+    missing=""
+    for p in "$@"; do
+        [ "$(dpkg-query -W -f='${db:Status-Status}' "$p" 2>/dev/null || true)" = installed ] || missing="$missing $p"
+    done
+    [ -n "$missing" ] || return 0
     echo "installing what is missing:$missing"
-    if [ "$(id -u)" = 0 ]; then as_root=""
-    elif command -v sudo >/dev/null && sudo -n true 2>/dev/null; then as_root="sudo"
-    else
+    if ! as_root true 2>/dev/null; then
         echo "not root and no password-less sudo: please run" >&2
         echo "  sudo apt-get install -y --no-install-recommends$missing" >&2
-        exit 1
+        return 1
     fi
-    $as_root apt-get update -q
-    DEBIAN_FRONTEND=noninteractive $as_root apt-get install -y -q --no-install-recommends $missing
-fi
-# Debian 12 has no ruff, which `make lint` uses. Nothing else needs it, so building goes on without.
-if [ "${1:-}" != --quick ] && [ ! -x build/tools/bin/ruff ]; then
-    /usr/bin/python3 -m pip install --quiet --root-user-action=ignore --target build/tools ruff==0.17.8 ||
-        echo "ruff could not be installed with pip: make lint will not check Python with it" >&2
-fi
+    as_root apt-get update -q && as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends $missing
+}
+# Installing the package would start a database server on this machine.
+unpack_postgresql() (
+    scratch=$(mktemp -d build/postgresql-XXXXXX) || exit
+    trap 'rm -rf "$scratch"' EXIT
+    (cd "$scratch" && apt-get download -qq postgresql-15 postgresql-client-15) || exit
+    for package in "$scratch"/*.deb; do dpkg -x "$package" "$scratch/files" || exit; done
+    mv -T "$scratch/files" build/postgresql
+)
+
+install_missing $packages
 mkdir -p build
 echo "$here" > "$stamp"
+[ "${1:-}" != --quick ] || exit 0
+
+install_missing $test_packages || echo "the tests that need these packages will be skipped" >&2
+# Some tests download packages, and images of containers often come without apt's lists.
+if [ -z "$(apt-get indextargets 'Created-By: Packages')" ]; then
+    as_root apt-get update -q || echo "the tests that download packages will be skipped" >&2
+fi
+if ! ls /usr/lib/postgresql/*/bin/pgbench >/dev/null 2>&1 && [ ! -d build/postgresql ]; then
+    unpack_postgresql || echo "PostgreSQL could not be fetched, so its tests will be skipped" >&2
+fi
+# Debian 12 has no ruff.
+if [ ! -x build/tools/bin/ruff ]; then
+    /usr/bin/python3 -m pip install --quiet --root-user-action=ignore --target build/tools ruff==0.17.8 ||
+        echo "ruff could not be installed with pip, so Python will not be checked with it" >&2
+fi
