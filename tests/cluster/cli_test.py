@@ -108,12 +108,17 @@ def a_registry_whose_port_was_taken_gets_another_and_everybody_finds_it():
 def a_process_that_died_is_shown_with_its_last_line():
     with Cluster(disks=3, shards=2) as c:
         c.kill("blocks-1")
+        with open(f"{c.dir}/logs/blocks-1.log", "a") as log:
+            log.write("the line before\nits last words\n")
         done = c.cluster("status", check=False)
-        assert done.returncode == 1 and b"blocks-1" in done.stdout and b"ended" in done.stdout, done.stdout
+        assert done.returncode == 1 and b"ended" in done.stdout, done.stdout
+        for said in (done.stdout.decode(), c.status_text()):
+            assert any("blocks-1" in line and line.endswith("its last words") for line in said.splitlines()), said
+            assert "the line before" not in said, said
         assert "blocks-1 has ended" in c.status_text()
         done = c.cluster("kill", "blocks-9", check=False)
         assert done.returncode == 1 and b"cluster status" in done.stderr, done.stderr
-        assert c.cluster("logs", "blocks-1", "-n", "1").stdout.strip()
+        assert c.cluster("logs", "blocks-1", "-n", "1").stdout == b"its last words\n"
 
 
 @promise

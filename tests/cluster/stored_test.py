@@ -35,7 +35,7 @@ def opens_completely(name):
         policy = c.skua("policy", "get", "/tree/d5").stdout.decode()
         assert re.search(r"inline|scheme", policy), policy
         checked = c.skua("admin", "fsck").stdout.decode()
-        assert "no problems" in checked or "0 problems" in checked, checked
+        assert "no problems" in checked, checked
         c.skua("put", "/new", input=b"written by this release")
         assert c.skua("cat", "/new").stdout == b"written by this release"
 

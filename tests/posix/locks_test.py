@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Locks hold between programs on different mounts, and end with the mount that had them. Files without a name (O_TMPFILE)."""
-import errno, fcntl, os, signal, sqlite3, struct, subprocess, sys, threading, time
+import contextlib, errno, fcntl, os, signal, sqlite3, struct, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, driver, main, promise, require_mount, run, wait_for
@@ -47,6 +47,11 @@ def by_open_file(fd, how):
     """As lockf(), but the lock belongs to the open file, not to the process."""
     kind = {fcntl.LOCK_SH: fcntl.F_RDLCK, fcntl.LOCK_EX: fcntl.F_WRLCK, fcntl.LOCK_UN: fcntl.F_UNLCK}[how & ~fcntl.LOCK_NB]
     fcntl.fcntl(fd, OFD_SETLK, struct.pack("hhqqi4x", kind, 0, 0, 0, 0))
+
+
+def waits_in_flock(pid):
+    with open(f"/proc/{pid}/syscall") as f:
+        return f.read().split()[0] == {"x86_64": "73", "aarch64": "32"}[os.uname().machine]
 
 
 def in_child(f):
@@ -109,7 +114,7 @@ def who_waits_gets_the_lock_or_hears_the_signal():
     waiting = [subprocess.Popen(["flock", f"{point}/wait", "true"]) for point in (a, b) * 20]
     for impatient in (signal.SIGALRM, signal.SIGKILL):
         one = subprocess.Popen(command)
-        time.sleep(0.3)
+        wait_for(lambda: waits_in_flock(one.pid), 15, "a program that waits for the lock")
         one.send_signal(impatient)
         assert one.wait(5) == -impatient
     assert run("flock", "-w", "1", f"{b}/wait", "true", check=False).returncode == 1
@@ -238,8 +243,9 @@ def a_file_without_a_name_gets_one_whole_or_leaves_nothing():
             assert open(other, "rb").read() == large[:size]
             st = os.stat(target)
             assert (st.st_nlink, st.st_mode & 0o777, os.getxattr(other, "user.a")) == (1, 0o640, b"x"), st
-            if size == 5:   # the kernel looks the name up again, in whatever shard it is
-                time.sleep(1.2)
+            with contextlib.suppress(FileExistsError):   # O_EXCL makes the kernel look the name up again, in whatever shard it is
+                open(target, "x")
+                raise AssertionError("the name was made a second time")
             assert os.stat(target).st_ino == os.fstat(fd).st_ino
             os.write(fd, b"more")
             os.close(fd)

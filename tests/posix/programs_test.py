@@ -25,6 +25,8 @@ def fresh(name):
 
 
 def sh(script, cwd=None):
+    """Every line must succeed. `bash -e` alone goes on after `false && true` and after `! true`."""
+    script = "\n".join(f"{line}; test $? = 0" for line in script.splitlines() if line.strip())
     return run("bash", "-euo", "pipefail", "-c", script, cwd=cwd, timeout=300).stdout.decode()
 
 

@@ -187,41 +187,43 @@ def used_mib(c):
 @promise
 def an_edit_of_a_long_file_writes_the_spans_that_it_touches_and_no_others():
     with Mounted() as (c, m):
-        size = 200 << 20
+        c.wait_for_level()
+        expected = bytearray(b"".join(bytes([n + 1]) * (1 << 20) for n in range(200)))
         with open(f"{m}/long", "wb") as f:
-            for n in range(size >> 20):
-                f.write(bytes([n]) * (1 << 20))
+            f.write(expected)
         used = used_mib(c)
         assert used > 250                       # 4+2
 
+        # No change covers an earlier one, so the comparison at the end sees all of them.
         def overwrite():
+            at = (150 << 20) + 77
             with open(f"{m}/long", "r+b") as f:
-                f.seek((100 << 20) + 77)
+                f.seek(at)
                 f.write(b"changed")
+            expected[at:at + 7] = b"changed"
+
+        def shorten():
+            del expected[-12345:]
+            os.truncate(f"{m}/long", len(expected))
 
         def append():
             with open(f"{m}/long", "ab") as f:
                 f.write(b"the end")
-
-        def shorten():
-            os.truncate(f"{m}/long", size - 12345)
+            expected.extend(b"the end")
 
         def punch():
             run("fallocate", "-p", "-o", str(20 << 20), "-l", str(90 << 20), f"{m}/long")
+            expected[20 << 20:110 << 20] = bytes(90 << 20)
 
-        span = 16                               # MiB, at most
-        for change in (overwrite, append, shorten, punch):
+        # The hole leaves 4 and 2 MiB of two spans, which are written anew. That also shows that the measure is up to date.
+        for change, least, most in ((overwrite, 0, 1), (shorten, 0, 1), (append, 0, 1), (punch, 8, 12)):
             before = used
             change()
             used = used_mib(c)
-            wrote = used - before
-            assert wrote < 2 * span * 1.5 + 2, f"{change.__name__}: {wrote:.1f} MiB"
-        assert os.stat(f"{m}/long").st_size == size - 12345
+            assert least <= used - before < most, f"{change.__name__}: {used - before:.1f} MiB"
         with open(f"{m}/long", "rb") as f:
-            data = f.read()
-        assert data[:20 << 20] == b"".join(bytes([n]) * (1 << 20) for n in range(20))
-        assert not any(data[20 << 20:110 << 20]) and data[110 << 20] == 110 and len(data) == size - 12345
-        assert data[:1 << 20] == cat(c, "/long")[:1 << 20]
+            assert f.read() == expected
+        assert cat(c, "/long") == expected
 
 
 @promise

@@ -197,7 +197,7 @@ def the_file_of_a_killed_writer_can_be_removed_while_it_waits_for_space():
         m, _ = fill_with_past_versions(c)
         with subprocess.Popen(["dd", "if=/dev/zero", f"of={m}/new", "bs=1M", "count=1000"]) as writer:
             try:
-                wait_for(lambda: run("grep", "-rqs", "--include=mount*", "writers.* wait", c.dir, check=False).returncode == 0, 60, "the wait")
+                wait_for(lambda: run("grep", "-rqs", "--include=mount*", "writers are waiting: .* may be purged early", c.dir, check=False).returncode == 0, 60, "the wait")
             finally:
                 writer.kill()
         run("rm", f"{m}/new", timeout=15)

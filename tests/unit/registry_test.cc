@@ -220,14 +220,32 @@ TEST_F(RegistryTest, NoIncarnationIsGivenAgainAfterARecovery) {
 }
 
 TEST_F(RegistryTest, BytesThatAreNoRequestAreRefused) {
+    using Class = raft::StateMachine::Class;
+    const auto rows = kv.rows();
     Random rng(3);
+    std::map<Class, int> refused;
     for (int i = 0; i < 2000; i++) {
         std::string body(rng.below(60), 0);
         for (char& c : body) c = static_cast<char>(rng.next());
-        raft::Command c{{}, {}, false, false, body};
-        if (machine.classify(body) == raft::StateMachine::Class::kCommand) (void)machine.admit(kv, now(), c);
-        else if (machine.classify(body) == raft::StateMachine::Class::kQuery) (void)machine.query(kv, now(), c, true);
+        if (!body.empty() && rng.oneIn(2)) body[0] = static_cast<char>(rng.below(20)); // mostly a tag that exists
+        if (Request request; wire::decode(body, request)) continue;
+        SCOPED_TRACE(i);
+        const raft::Command c{{}, {}, true, false, body};
+        refused[machine.classify(body)]++;
+        EXPECT_EQ(machine.query(kv, now(), c, true).value().error.code, Code::Invalid);
+        EXPECT_EQ(machine.tell(kv, now(), c, leader).error.code, Code::Invalid);
+        EXPECT_EQ(machine.admit(kv, now(), c).code(), Code::Invalid);
+        store::Transaction t(kv);
+        raft::Outcome out;
+        machine.apply(t, now(), c, out);
+        EXPECT_EQ(out.answer.value().error.code, Code::Invalid);
+        ASSERT_TRUE(kv.write(t.writes()));
     }
+    EXPECT_GT(refused[Class::kQuery], 1000);
+    EXPECT_GT(refused[Class::kVolatile], 0);
+    EXPECT_EQ(refused[Class::kCommand], 0) << "nothing of it goes into the log";
+    EXPECT_TRUE(kv.rows() == rows);
+    EXPECT_TRUE(leader.proposals.empty());
 }
 
 TEST_F(RegistryTest, ARestartedShardKnowsThatTheHighestDiskWasRemoved) {

@@ -143,14 +143,17 @@ TEST(BlockIndex, AFileThatCannotBeReadIsToldWhereverItStandsInItsLevel) {
     }
     const auto files = filesOf(dir + "/index");
     ASSERT_GT(files.size(), 3u);
+    int told = 0;
     for (const auto& file : files) {
         flip(file, 20);
         if (auto index = blocks::Index::open(dir, blocks::Index::For::kLooking)) {
             const auto found = (*index)->list({}, ~0u);
+            told += !found;
             EXPECT_TRUE(!found || found->size() == kBlocks) << file << ": " << found->size() << " blocks";
         }
         flip(file, 20);
     }
+    EXPECT_GT(told, 0) << "no listing has met the damage";
     std::filesystem::remove_all(dir);
 }
 

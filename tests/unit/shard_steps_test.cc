@@ -406,8 +406,22 @@ TEST_F(TwoShards, ManyMessagesGoInOrder) {
     EXPECT_EQ(w.attributes(f)->nlink, 202u);
     w.cut = true;
     for (int i = 0; i < 200; i++) (void)w.ask(kS1, unlinkOf(d, "n" + std::to_string(i)));
+    std::vector<Deliver> waiting;
+    Outbox::scan(w.kv(kS1), ShardKey{kS0}, [&](const OutboxKey& key, const OutboxRow& row) {
+        waiting.push_back({kS1, key.number, row.message});
+        return true;
+    });
+    ASSERT_EQ(waiting.size(), 200u);
+    // Link counts add up in any order, so the test lets later messages overtake each of the first ones.
+    for (u32 next = 0; next < 3; next++) {
+        for (u32 later = 199; later > next; later--) ASSERT_EQ(w.server(kS0, waiting[later]).code(), Code::Busy) << later;
+        EXPECT_EQ(w.attributes(f)->nlink, 202 - next);
+        ASSERT_TRUE(w.server(kS0, waiting[next]));
+        EXPECT_EQ(w.attributes(f)->nlink, 201 - next);
+    }
     w.cut = false;
     w.settle();
+    EXPECT_EQ(InboxHeads::get(w.kv(kS0), {kS1})->last, waiting.back().number);
     EXPECT_EQ(w.attributes(f)->nlink, 2u);
     EXPECT_EQ(rows(kS1, Outbox::kTable), 0u);
     w.advance(2 * kHour);
