@@ -38,7 +38,7 @@ std::string missingOf(Client& client, const SpanRecord& span) {
 }
 
 // What to say then; whoever comes next does not wait for them once more.
-Error tooFew(Client& client, const SpanRecord& span, const Error& last) {
+Error tooFew(Client& client, const SpanRecord& span, const Error& cause) {
     const std::string missing = missingOf(client, span);
     u32 there = 0, left = 0;
     for (const BlockRef& b : span.blocks) {
@@ -47,12 +47,11 @@ Error tooFew(Client& client, const SpanRecord& span, const Error& last) {
         left += !client.services.doubtful(b.service);
         client.services.giveUp(b.service);
     }
-    const std::string why = left >= span.geometry.data ? last.detail
-                            : left == 0                ? "none of their disks respond"
-                                                       : "the disks of only " + std::to_string(left) + " respond";
-    return Error(Code::Io, "reading needs " + std::to_string(span.geometry.data) + " of " + std::to_string(there) +
-                               " blocks, but " + why + (missing.empty() ? "" : "; missing: " + missing) +
-                               "; `skua status` says what to do");
+    const std::string needed = "reading needs " + std::to_string(span.geometry.data) + " of " + std::to_string(there);
+    const std::string why = left >= span.geometry.data ? " blocks, but " + cause.detail
+                            : left == 0                ? " disks, but none respond"
+                                                       : " disks, but only " + std::to_string(left) + " respond";
+    return Error(Code::Io, needed + why + (missing.empty() ? "" : "; missing: " + missing) + "; `skua status` says what to do");
 }
 
 const Buffer& zeros() {
@@ -275,6 +274,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
     Monotonic until{client_.clock.now().value + client_.options.patience.silent_ns};
     DiskWait wait(client_.services);
     u64 pause = kRetryMin;
+    Error cause; // of the failed tries, for the message
     for (int wrong = 0;;) {
         while (!layout_.spanAt(offset)) { CO_TRY_OK(co_await spanAt(offset)); }
         const SpanRecord* span = layout_.spanAt(offset);
@@ -331,7 +331,9 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
         chunk.reset();
         const bool passing = error.code == Code::Unavailable || error.code == Code::OutcomeUnknown || error.code == Code::Busy;
         const bool hopeless = hard ? tooManyLost(client_, before) : client_.clock.now() >= until || tooFewLeft(client_, before);
-        if (passing && hopeless) co_return tooFew(client_, before, error);
+        // A try that the time limit has cut short says less than the one before it.
+        if (cause.code == Code::Ok || client_.clock.now() < until) cause = error;
+        if (passing && hopeless) co_return tooFew(client_, before, cause);
         if (passing && hard) {
             if (gone && (*gone)()) co_return Error(Code::Unavailable, "nobody waits for these bytes any more");
             wait.waits(missingOf(client_, before));

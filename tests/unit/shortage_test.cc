@@ -18,14 +18,14 @@ TEST(Shortage, AReaderSaysThatTheDisksWhichRespondHaveNoIntactBlock) {
     EXPECT_TRUE(
         failsWith(w.get("/f"), "needs 1 of 3 blocks, but blocks are damaged or gone on disks that respond; missing: disk 3"));
     w.fault(1).refuse = w.fault(2).refuse = true;
-    EXPECT_TRUE(failsWith(w.get("/f"), "needs 1 of 3 blocks, but none of their disks respond; missing: disk "));
+    EXPECT_TRUE(failsWith(w.get("/f"), "needs 1 of 3 disks, but none respond; missing: disk "));
 }
 
 TEST(Shortage, AReaderCountsTheDisksOnlyIfTooFewRespond) {
     World w(6);
     ASSERT_TRUE(w.put("/f", World::bytes(2u << 20)));
     for (const u32 disk : {1u, 2u, 3u}) w.fault(disk).refuse = true;
-    EXPECT_TRUE(failsWith(w.get("/f"), "needs 4 of 6 blocks, but the disks of only 3 respond"));
+    EXPECT_TRUE(failsWith(w.get("/f"), "needs 4 of 6 disks, but only 3 respond"));
 }
 
 TEST(Shortage, AWriterSaysThatTheSchemeIsWiderThanTheCluster) {
