@@ -139,7 +139,7 @@ Result<DiskFigures> measureDisk(Ring& ring, const DiskBenchOptions& options) {
     if (::stat(path.c_str(), &at) < 0)
         return Error(fromErrno(errno), path + ": " + std::strerror(errno) + "; name a folder on the disk");
     if (!S_ISDIR(at.st_mode)) return Error(Code::NotDirectory, path + " is not a folder; name a folder on the disk to measure");
-    if (options.mib == 0) return Error(Code::Invalid, "at least 1 MiB is needed to measure with");
+    if (options.mib == 0) return Error(Code::Invalid, "--mib takes at least 1");
     if (options.depth < 1 || options.depth > kMostDepth)
         return Error(Code::Invalid, fmt::format("--depth takes 1 to {}", kMostDepth));
     if (!(options.seconds > 0 && options.seconds <= kMostSeconds))

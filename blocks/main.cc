@@ -40,21 +40,6 @@ int fail(const Error& e) {
     return 1;
 }
 
-// "100G", "512M", "1T", or bytes; 0 if it is none of these.
-u64 bytesOf(const std::string& text) {
-    char* end = nullptr;
-    const long double n = std::strtold(text.c_str(), &end); // has all 64 bits
-    const std::string unit(end);
-    const u64 factor = unit.empty() || unit == "B" ? 1
-                       : unit[0] == 'K'            ? 1ull << 10
-                       : unit[0] == 'M'            ? 1ull << 20
-                       : unit[0] == 'G'            ? 1ull << 30
-                       : unit[0] == 'T'            ? 1ull << 40
-                                                   : 0;
-    const long double bytes = n * static_cast<long double>(factor);
-    return bytes > 0 && bytes < 1e19L ? static_cast<u64>(bytes) : 0;
-}
-
 std::string baseName(const std::string& path) {
     const std::size_t end = path.find_last_not_of('/');
     if (end == path.npos) return "blocks";
@@ -108,6 +93,7 @@ int run(RunFlags& flags) {
     if (!key) return fail(key.error());
     const auto keys = net::Keys::load(*key);
     if (!keys) return fail(keys.error());
+    if (auto same = config->checkCluster("cluster_key", keys->cluster(), flags.common.registry); !same) return fail(same.error());
 
     auto ring = Ring::makeOrExit({.entries = 1024, .spin_ns = flags.spin_us * kMicrosecond});
     Signals signals(*ring);
@@ -183,11 +169,11 @@ int format(const std::string& config_path, const std::string& cluster, const std
         if (!named) return fail(named.error());
         id = *named;
     }
-    const u64 bytes = capacity.empty() ? 0 : bytesOf(capacity);
-    if (!capacity.empty() && bytes == 0)
-        return fail(Error(Code::Invalid, "--capacity must be a number of bytes, or a size such as 500G")), kUsage;
+    const auto bytes = parseBytes(capacity.empty() ? "0" : capacity);
+    if (!bytes) return fail(Error(Code::Invalid, "--capacity: " + bytes.error().detail)), kUsage;
+    if (!capacity.empty() && *bytes == 0) return fail(Error(Code::Invalid, "--capacity must be more than 0")), kUsage;
     for (const auto& dir : dirs)
-        if (const auto done = Disk::format(dir, id, bytes); !done) return fail(done.error());
+        if (const auto done = Disk::format(dir, id, *bytes); !done) return fail(done.error());
     return 0;
 }
 
@@ -213,14 +199,14 @@ int start(int argc, char** argv) {
                  "mounted");
         f.option("--monitor", r.monitor, net::kMonitorHelp);
         f.option("--class", r.disk_class, "Class of the disks, for policies");
-        f.option("--ahead-mib", r.ahead_mib, "Space that is prepared ahead of need, MiB per disk");
-        f.option("--scrub-days", r.scrub_days, "Read and verify all blocks once in this many days; 0: never");
-        f.option("--unclaimed-hours", r.unclaimed_hours,
+        f.option("--ahead-mib", r.ahead_mib, kInMib, "Space that is prepared ahead of need, MiB per disk");
+        f.option("--scrub-days", r.scrub_days, kInDays, "Read and verify all blocks once in this many days; 0: never");
+        f.option("--unclaimed-hours", r.unclaimed_hours, kInHours,
                  "Blocks that no file refers to are erased after so long: a client that slept may still have use for them");
-        f.option("--repair-mib-s", r.repair_mib_s,
+        f.option("--repair-mib-s", r.repair_mib_s, kInMib,
                  "How many MiB per second repair may write to each disk; 0: no fixed limit, but a quarter of the disk's time "
                  "while clients use it");
-        f.option("--spin-us", r.spin_us, "How many microseconds to poll for work before sleeping");
+        f.option("--spin-us", r.spin_us, kInMicroseconds, "How many microseconds to poll for work before sleeping");
     };
     runOptions(flags);
     Flags& serve = flags.command("run", "Runs the server (the default)");
@@ -245,7 +231,7 @@ int start(int argc, char** argv) {
     Flags& measure = flags.command("bench", "Measures the disk under PATH");
     DiskBenchOptions b;
     measure.positional("PATH", b.path, "A folder");
-    measure.option("--mib", b.mib, "Size of the file, MiB");
+    measure.option("--mib", b.mib, kInMib, "Size of the file, MiB");
     measure.option("--depth", b.depth, "Number of small requests at the same time");
     measure.option("--seconds", b.seconds, "Duration of each workload");
     measure.flag("--json", json, "Print JSON");

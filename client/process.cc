@@ -102,7 +102,7 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
         if (!registry) return registry.error();
         client.registry = *registry;
     }
-    client.reservation_s = std::strtoull(config.get("reservation").c_str(), nullptr, 10);
+    TRY(client.reservation_s, config.seconds("reservation"));
     Given given;
     given.registry = client.registry;
     given.registry_from = options.registry.empty() ? config.source("registry") : "--registry";
@@ -113,6 +113,7 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
                                          ": `key` is missing; it names the file with the client's key");
     given.key = key;
     TRY(net::Credentials credentials, net::Credentials::loadClient(key));
+    TRY_OK(config.checkCluster("key", credentials.cluster, options.registry));
     while (client.client.value == 0) client.client = ClientId{randomFromKernel()};
     client.seed = randomFromKernel();
     TRY(process->ring_, Ring::make(options.ring));

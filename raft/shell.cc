@@ -637,6 +637,8 @@ int runHost(const HostOptions& options, HostRole role) {
     if (!key) return fail(key.error().detail);
     auto keys = net::Keys::load(*key);
     if (!keys) return fail(keys.error().detail);
+    if (auto same = config->checkCluster("cluster_key", keys->cluster(), options.common.registry); !same)
+        return fail(same.error().detail);
     auto dir = DataDir::open(options.common.dir, role.kind, options.name, keys->cluster());
     if (!dir) return fail(dir.error().detail.empty() ? dir.error().message() : dir.error().detail);
     waitForRoomToStart(dir->path(), dir->reservePath(), options.segment_bytes);

@@ -45,10 +45,10 @@ int main(int argc, char** argv) {
     flags.option(
         "--domains", domains,
         "With --format: number of failure domains that hold disks, such as racks or machines; decides the default scheme");
-    flags.option("--retention", retention_s,
+    flags.option("--retention", retention_s, kInSeconds,
                  "With --format: how many seconds past versions are kept; 0: 7 days, with --local 1 hour");
     flags.option(
-        "--dead-after", dead_after_s,
+        "--dead-after", dead_after_s, kInSeconds,
         "After how many seconds without an answer a disk is dead, so that its blocks are written to other disks; use the "
         "same value for all registries. 0: 600, with --local 30");
     flags.option("--dead-domains-per-hour", most_dead,

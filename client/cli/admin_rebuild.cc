@@ -154,6 +154,7 @@ int rebuild(const Settings& settings, const std::string& file, bool discard) {
     if (!config) return fail(config.error());
     const auto keys = net::Keys::load(config->path("cluster_key"));
     if (!keys) return fail("this needs the cluster's key: " + told(keys.error()));
+    if (auto same = config->checkCluster("cluster_key", keys->cluster()); !same) return fail(same.error().detail);
     LocalCluster cluster(fs::path(config->file()).parent_path().string());
     std::vector<std::string> registries = cluster.names();
     std::erase_if(registries, [](const std::string& name) { return !name.starts_with("registry-"); });

@@ -271,6 +271,7 @@ int recoverGroup(const Commands& all, const Wanted& wanted) {
     if (!config) return fail(config.error());
     auto keys = net::Keys::load(config->path("cluster_key"));
     if (!keys) return fail("this needs the cluster's key: " + keys.error().message());
+    if (auto same = config->checkCluster("cluster_key", keys->cluster()); !same) return fail(same.error().detail);
     auto ring = Ring::makeOrExit();
     const auto credentials = net::Credentials::server(*keys, "skua admin");
     int code = kFailed;

@@ -28,7 +28,7 @@ void addBenchDisk(Commands& all) {
             return fail(*program + " cannot be run");
         });
     f.positional("DIR", o->path, "A folder on the disk; the test file in it is removed afterwards");
-    f.option("--mib", o->mib, "Size of the test file, MiB");
+    f.option("--mib", o->mib, kInMib, "Size of the test file, MiB");
     f.option("--depth", o->depth, "Small requests are measured one at a time, and this many at a time");
     f.option("--seconds", o->seconds, "Duration of each workload; sequential ones cover the file at least once");
     f.flag("--json", o->json, "Print JSON");

@@ -125,7 +125,7 @@ void addBenchIo(Commands& all) {
                 return done ? kFine : fail(done.error());
             });
         });
-    f.option("--mib,--size-mib", o->mib, "How much to write and read in each round, MiB");
+    f.option("--mib,--size-mib", o->mib, kInMib, "How much to write and read in each round, MiB");
     f.option("--streams", o->streams, "Number of files at the same time");
     f.option("--rounds", o->rounds, "Number of rounds; the median is shown");
     f.option("--path", o->path, "Directory in SkuaFS for the test files; its policy is used");
@@ -133,7 +133,7 @@ void addBenchIo(Commands& all) {
              "Local folder whose disk is measured for comparison (default: the first disk of a local cluster)");
     f.option("--workload", o->workloads, "Any of sequential, random, small and mixed, with commas (default: all)");
     f.option("--seconds", o->seconds, "Duration of a round of the random, small and mixed workloads");
-    f.option("--small-kib", o->small_kib, "Size of the small files, KiB");
+    f.option("--small-kib", o->small_kib, kInKib, "Size of the small files, KiB");
     f.option("--degraded", o->degraded, "Read as if this many disks had failed; other clients are not affected");
     f.option("--plot", o->plot, "Also draw the results into this SVG file");
     f.flag("--stages", o->stages, "Also show the latency of each kind of request, and the processor time of each process");

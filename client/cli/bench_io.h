@@ -11,8 +11,8 @@ namespace skua::cli {
 struct IoFlags {
     std::string disk, path = "/", plot;
     std::vector<std::string> workloads; // empty: all
-    u32 streams = 2, rounds = 3, degraded = 0, small_kib = 16;
-    u64 mib = 512;
+    u32 streams = 2, rounds = 3, degraded = 0;
+    u64 mib = 512, small_kib = 16;
     double seconds = 0.5;
     bool json = false, stages = false;
 };

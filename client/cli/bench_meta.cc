@@ -10,7 +10,8 @@ namespace {
 
 struct MetaFlags {
     std::string op = "create";
-    u32 in_flight = 16, size = 4096;
+    u32 in_flight = 16;
+    u64 size = 4096;
     double seconds = 3;
     u64 count = 0; // 0: by time
     u32 dirs = 1;
@@ -146,7 +147,7 @@ void addBenchMeta(Commands& all) {
         });
     f.option("--op", o->op, "Operation: create, mkdir, stat, rename or unlink");
     f.option("--in-flight", o->in_flight, "Number of operations at the same time");
-    f.option("--size", o->size, "Size of created files, bytes");
+    f.option("--size", o->size, kInBytes, "Size of created files, bytes");
     f.option("--seconds", o->seconds, "Duration of the measurement, seconds");
     f.option("--count", o->count, "Number of operations; 0: as many as fit into --seconds");
     f.option("--dirs", o->dirs, "Number of directories to use");

@@ -12,6 +12,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <thread>
+#include "client/cli/cluster_folder.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
 
@@ -153,7 +154,11 @@ int clusterAddDisk(const Settings& settings, AddDiskOptions o) {
         return fail("the cluster in " + cluster->dir() + " does not run; `skua cluster up` starts it");
     const auto config = Config::load(cluster->configPath());
     if (!config) return fail(config.error());
-    u64 disks = std::strtoull(config->get("disks").c_str(), nullptr, 10);
+    const auto listed = config->count("disks");
+    if (!listed) return fail(listed.error().detail);
+    if (auto same = checkCounts(*cluster, *config); !same) return fail(same.error().detail);
+    if (*listed == 0) return fail(config->file() + ": `disks` is missing; `skua cluster up` writes it again");
+    u64 disks = *listed;
     while (cluster->retired(fmt::format("blocks-{}", disks))) disks++; // a removed disk's number is not used again
     if (disks >= kMostDisks) return fail(fmt::format("a cluster on one machine has at most {} disks", kMostDisks));
 

@@ -11,6 +11,7 @@
 #include "core/base/config.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
+#include "core/base/values.h"
 #include "core/net/keys.h"
 
 namespace skua::cli {
@@ -207,11 +208,58 @@ Result<net::Keys> keysOf(const std::string& path, bool has_data, const std::stri
     return keys;
 }
 
+// The value of an option that the cluster was made with; 0 if the registry's first command no longer says it.
+u64 madeWith(const LocalCluster& cluster, const char* flag) {
+    const auto command = cluster.commandOf("registry-0");
+    const auto count = parseCount(command ? valueAfter(*command, flag) : std::string());
+    return count ? *count : 0;
+}
+
+// With those that were added later, and those that were removed: their numbers are not used again.
+u64 disksOf(const LocalCluster& cluster) {
+    u64 disks = std::max(madeWith(cluster, "--domains"), countOf(cluster, "blocks-"));
+    while (cluster.retired(fmt::format("blocks-{}", disks))) disks++;
+    return disks;
+}
+
+Error editedCount(const Config& config, const char* key, u64 right, const char* advice) {
+    Error e(Code::Invalid);
+    e.detail = fmt::format("{0} says `{1} = {2}`, but this cluster has {3}; write `{1} = {3}` again. {4}", config.file(), key,
+                           config.stored(key), right, advice);
+    return e;
+}
+
 } // namespace
+
+Result<> checkCounts(const LocalCluster& cluster, const Config& config) {
+    TRY(const u64 disks, config.count("disks"));
+    TRY(const u64 shards, config.count("shards"));
+    TRY(const u64 replicas, config.count("replicas"));
+    // An interrupted `add-disk` leaves a disk that is not counted yet, and whose server has never run.
+    const u64 made_disks = madeWith(cluster, "--domains"), most_disks = disksOf(cluster);
+    u64 least_disks = made_disks;
+    for (const std::string& name : cluster.names())
+        if (const auto n = numberIn(name, "blocks-"); n && !cluster.address(name).empty())
+            least_disks = std::max(least_disks, *n + 1);
+    if (!config.stored("disks").empty() && (disks < least_disks || (made_disks != 0 && disks > most_disks)))
+        return editedCount(config, "disks", most_disks,
+                           "`skua cluster add-disk` adds a disk, and `skua admin drain` empties one");
+    const char* fixed = "The number is fixed when a cluster is made";
+    const u64 made_shards = madeWith(cluster, "--shards"), made_replicas = madeWith(cluster, "--replicas");
+    if (!config.stored("shards").empty() && made_shards != 0 && shards != made_shards)
+        return editedCount(config, "shards", made_shards, fixed);
+    // Earlier releases made more servers when the number was raised. These may have data by now.
+    const u64 servers = std::min({countOf(cluster, "registry-"), countOf(cluster, "cdc-"), countOf(cluster, "shard-")});
+    const u64 has_replicas = std::max(made_replicas, servers);
+    if (!config.stored("replicas").empty() && made_replicas != 0 && (replicas < made_replicas || replicas > has_replicas))
+        return editedCount(config, "replicas", has_replicas, fixed);
+    return Ok{};
+}
 
 Result<> makeWhole(LocalCluster& cluster, const UpOptions& up) {
     Config config;
-    if (!emptyFile(cluster.configPath())) { TRY(config, Config::load(cluster.configPath())); }
+    if (!emptyFile(cluster.configPath())) { TRY(config, Config::loadSettings(cluster.configPath())); }
+    TRY_OK(checkCounts(cluster, config));
     bool has_data = false;
     for (const char* kind : kServers) {
         const u64 count = countOf(cluster, kind);
@@ -223,6 +271,7 @@ Result<> makeWhole(LocalCluster& cluster, const UpOptions& up) {
         return path.empty() ? cluster.path(usual) : path;
     };
     TRY(const net::Keys keys, keysOf(placed("cluster_key", "cluster.key"), has_data, cluster.dir()));
+    TRY_OK(config.checkCluster("cluster_key", keys.cluster()));
     const std::string own = placed("key", "local.key");
     if (emptyFile(own)) { // follows from the other
         TRY_OK(durable::remove(own));
@@ -236,20 +285,15 @@ Result<> makeWhole(LocalCluster& cluster, const UpOptions& up) {
             wanted[1].second += (wanted[1].second.empty() ? "" : ", ") + at;
     if (wanted[1].second.empty()) wanted[1].second = kNobody;
     // What it was made with: the registry's first command says it; else the folders, and later the map (shards).
-    const auto command = cluster.commandOf("registry-0");
-    const auto made = [&](const char* flag, u64 otherwise) {
-        const std::string value = command ? valueAfter(*command, flag) : std::string();
-        return value.empty() ? std::to_string(otherwise) : value;
-    };
     if (!has_data) {
         wanted.insert(wanted.end(), {{"disks", std::to_string(up.disks)},
                                      {"shards", std::to_string(up.shards)},
                                      {"replicas", std::to_string(up.replicas)}});
-    } else if (config.stored("cluster").empty()) {
-        const u64 made_with = std::strtoull(made("--domains", 0).c_str(), nullptr, 10); // others were added later
-        wanted.insert(wanted.end(), {{"disks", std::to_string(std::max(made_with, countOf(cluster, "blocks-")))},
-                                     {"shards", made("--shards", 0)},
-                                     {"replicas", made("--replicas", countOf(cluster, "registry-"))}});
+    } else {
+        const u64 replicas = madeWith(cluster, "--replicas");
+        wanted.insert(wanted.end(), {{"disks", std::to_string(disksOf(cluster))},
+                                     {"shards", std::to_string(madeWith(cluster, "--shards"))},
+                                     {"replicas", std::to_string(replicas ? replicas : countOf(cluster, "registry-"))}});
     }
     bool changed = false;
     for (const auto& [key, value] : wanted) {

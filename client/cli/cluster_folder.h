@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 #include "client/cli/cluster_options.h"
+#include "core/base/config.h"
 
 namespace skua::cli {
 
@@ -21,6 +22,10 @@ namespace skua::cli {
 Result<> moveIn(LocalCluster& cluster, const std::vector<std::string>& disks);
 // A folder that is a copy and was never started, of whatever command but `up`: nothing in D/run is about it.
 bool isUnusedCopy(const LocalCluster& cluster);
+
+// `disks`, `shards` and `replicas` in skua.conf record what the cluster has. An Error if somebody has changed them: `up` would
+// leave servers out, or make new ones.
+Result<> checkCounts(const LocalCluster& cluster, const Config& config);
 
 // Makes what is missing of skua.conf and the keys, for a new cluster as `up` says, else from what is there. A key is never
 // replaced. An Error if the data's key is lost.

@@ -12,6 +12,8 @@
 #include "client/cli/mounts.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
+#include "core/base/log.h"
+#include "core/base/spelling.h"
 
 namespace skua::cli {
 
@@ -43,40 +45,56 @@ constexpr u64 kLeastCapacity = 128u << 20;
 struct Setting {
     u64 capacity = 0, retention = 0, dead_after = 0, most_dead = 0, reservation = 0;
     std::string log_level = "info";
+    std::vector<std::string> understood; // "retention=30s" for "retention=30"
 };
+
+// Returns the value as it was understood, with its unit.
+Result<std::string> takeSetting(Setting& s, const std::string& name, const std::string& value) {
+    if (name == "capacity") {
+        TRY(s.capacity, parseBytes(value));
+        if (s.capacity < kLeastCapacity) return Error(Code::Invalid, "a disk must have at least " + humanBytes(kLeastCapacity));
+        return bytesText(s.capacity);
+    }
+    if (name == "retention") {
+        TRY(const u64 seconds, parseWhole(value, kInSeconds));
+        s.retention = std::max<u64>(1, seconds); // the registry takes 0 for its default
+        return durationText(s.retention * kSecond);
+    }
+    if (name == "dead_after") {
+        TRY(s.dead_after, parseWhole(value, kInSeconds));
+        if (s.dead_after < 5) return Error(Code::Invalid, "at least 5s, because restarts take some");
+        return durationText(s.dead_after * kSecond);
+    }
+    if (name == "dead_domains_per_hour") {
+        TRY(s.most_dead, parseCount(value, 1, 1'000'000));
+        return std::to_string(s.most_dead);
+    }
+    if (name == "reservation") {
+        TRY(s.reservation, parseWhole(value, kInSeconds));
+        if (s.reservation < shard::kShortestReservation || s.reservation > 3600)
+            return Error(Code::Invalid, "from 30s to 1h, because clients extend it while they write");
+        return durationText(s.reservation * kSecond);
+    }
+    if (name == "log_level") {
+        TRY_OK(log::levelOf(value));
+        return s.log_level = value;
+    }
+    const std::string hint =
+        didYouMean(name, {"capacity", "retention", "dead_after", "dead_domains_per_hour", "reservation", "log_level"});
+    if (!hint.empty()) return Error(Code::Invalid, "unknown setting" + hint);
+    return Error(Code::Invalid,
+                 "unknown setting; use capacity=BYTES (of each disk), retention=TIME, dead_after=TIME, dead_domains_per_hour=N, "
+                 "reservation=TIME or log_level=LEVEL");
+}
+
 Result<Setting> settingsOf(const std::vector<std::string>& set) {
     Setting s;
     for (const auto& one : set) {
         const auto equals = one.find('=');
-        const std::string name = one.substr(0, equals), value = equals == one.npos ? "" : one.substr(equals + 1);
-        if (name == "capacity") {
-            TRY(s.capacity, parseBytes(value));
-            if (s.capacity < kLeastCapacity)
-                return Error(Code::Invalid,
-                             fmt::format("--set {}: a disk must have at least {}", one, humanBytes(kLeastCapacity)));
-        } else if (name == "retention") {
-            TRY(const u64 ns, parseDuration(value));
-            s.retention = std::max<u64>(1, ns / kSecond);
-        } else if (name == "dead_after") {
-            TRY(const u64 ns, parseDuration(value));
-            s.dead_after = ns / kSecond;
-            if (s.dead_after < 5) return Error(Code::Invalid, "--set " + one + ": at least 5s, because restarts take some");
-        } else if (name == "dead_domains_per_hour") {
-            char* end = nullptr;
-            s.most_dead = std::strtoull(value.c_str(), &end, 10);
-            if (value.empty() || *end != 0 || s.most_dead < 1 || s.most_dead > 1'000'000)
-                return Error(Code::Invalid, "--set " + one + ": a number from 1 to 1000000");
-        } else if (name == "reservation") {
-            TRY(const u64 ns, parseDuration(value));
-            s.reservation = ns / kSecond;
-            if (s.reservation < shard::kShortestReservation || s.reservation > 3600)
-                return Error(Code::Invalid, "--set " + one + ": from 30s to 1h, because clients extend it while they write");
-        } else if (name == "log_level") s.log_level = value;
-        else
-            return Error(Code::Invalid, "--set " + one +
-                                            ": unknown setting; use capacity=BYTES (of each disk), retention=TIME, "
-                                            "dead_after=TIME, dead_domains_per_hour=N, "
-                                            "reservation=TIME or log_level=LEVEL");
+        const std::string name = one.substr(0, equals);
+        const auto value = takeSetting(s, name, equals == one.npos ? "" : one.substr(equals + 1));
+        if (!value) return Error(Code::Invalid, "--set " + one + ": " + value.error().detail);
+        s.understood.push_back(name + "=" + *value);
     }
     return s;
 }
@@ -163,15 +181,18 @@ int clusterUp(const Settings& settings, UpOptions o) {
     if (auto moved = moveIn(cluster, o.disk); !moved) return fail(moved.error());
     if (auto whole = makeWhole(cluster, o); !whole) return fail(whole.error());
     const bool there = cluster.commandOf("blocks-0").has_value();
-    if (set->reservation && there) saySlowly("--set reservation is only for a new cluster");
+    for (const std::string& one : set->understood)
+        saySlowly(there ? "--set " + one + " is only for a new cluster; this one keeps its settings" : "setting " + one);
     if (set->reservation && !there)
         if (auto told = cluster.configure("reservation", std::to_string(set->reservation)); !told) return fail(told.error());
     const std::string config = cluster.configPath();
     auto loaded = Config::load(config);
     if (!loaded) return fail(loaded.error());
-    const u64 has_disks = std::strtoull(loaded->get("disks").c_str(), nullptr, 10),
-              has_shards = std::strtoull(loaded->get("shards").c_str(), nullptr, 10),
-              has_replicas = std::max<u64>(1, std::strtoull(loaded->get("replicas").c_str(), nullptr, 10));
+    const auto has = [&](const char* key) { // makeWhole() has checked them
+        const auto count = loaded->count(key);
+        return count ? *count : 0;
+    };
+    const u64 has_disks = has("disks"), has_shards = has("shards"), has_replicas = std::max<u64>(1, has("replicas"));
     if (o.disks_given && has_disks && o.disks != has_disks)
         saySlowly(fmt::format("this cluster has {} disks; --disks is only for a new cluster", has_disks));
     if (o.shards_given && has_shards && o.shards != has_shards)

@@ -143,36 +143,6 @@ int withClientCode(const Settings& settings, const std::function<Task<int>(Clien
 
 bool matches(const std::string& pattern, const std::string& name) { return fnmatch(pattern.c_str(), name.c_str(), 0) == 0; }
 
-Result<u64> parseBytes(const std::string& text) {
-    char* end = nullptr;
-    const long double n = std::strtold(text.c_str(), &end); // has all 64 bits
-    std::string unit(end);
-    for (const char* tail : {"iB", "B"})
-        if (unit.ends_with(tail)) unit.resize(unit.size() - std::string_view(tail).size());
-    const std::string units = "KMGTPE";
-    const auto at =
-        unit.size() == 1 ? units.find(static_cast<char>(std::toupper(static_cast<unsigned char>(unit[0])))) : units.npos;
-    if (end == text.c_str() || !(n >= 0) || (!unit.empty() && at == units.npos))
-        return Error(Code::Invalid, "\"" + text + "\" is not a size; write 4096, 64K or 1.5G");
-    const long double factor = unit.empty() ? 1 : static_cast<long double>(1ull << (10 * (at + 1)));
-    if (n * factor >= 0x1p64L) return Error(Code::Invalid, "\"" + text + "\" is too large");
-    return static_cast<u64>(n * factor);
-}
-
-Result<u64> parseDuration(const std::string& text) {
-    char* end = nullptr;
-    const long double n = std::strtold(text.c_str(), &end);
-    const std::string unit(end);
-    const u64 factor = unit.empty() || unit == "s" ? kSecond
-                       : unit == "m"               ? kMinute
-                       : unit == "h"               ? kHour
-                       : unit == "d"               ? kDay
-                                                   : 0;
-    if (end == text.c_str() || !(n >= 0) || factor == 0 || n * static_cast<long double>(factor) > 9e18L)
-        return Error(Code::Invalid, "\"" + text + "\" is not a duration; write 90, 5m, 12h or 7d");
-    return static_cast<u64>(n * static_cast<long double>(factor));
-}
-
 bool isRemote(const std::string& text) { return text.starts_with("skua:"); }
 
 Result<std::string> remotePath(const std::string& text) {

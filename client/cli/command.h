@@ -18,6 +18,7 @@
 #include "client/files.h"
 #include "client/process.h"
 #include "core/base/flags.h"
+#include "core/base/values.h"
 
 namespace skua::cli {
 
@@ -97,10 +98,8 @@ std::string shownName(const std::string& name);
 
 // Like a shell's: * ? [a-z].
 bool matches(const std::string& pattern, const std::string& name);
-// "4096", "64K", "1.5G" (1024 each), Invalid else.
-Result<u64> parseBytes(const std::string& text);
-// "30s", "5m", "12h", "7d", or seconds: in nanoseconds.
-Result<u64> parseDuration(const std::string& text);
+using skua::parseBytes;
+using skua::parseDuration;
 client::Owner ourOwner();          // of new files: the user who runs us
 std::string humanBytes(u64 bytes); // "1.5 GiB"
 std::string humanTime(Wall wall);  // "2026-11-22 13:05"

@@ -1,6 +1,5 @@
 // find: paths below a directory that match.
 #include <fmt/format.h>
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <unordered_map>
 #include "client/cli/all.h"
@@ -111,9 +110,9 @@ void addFind(Commands& all) {
             return usage("--type takes one of f d l p s c b");
         u32 depth = ~0u;
         if (!o->depth.empty()) {
-            const char* end = o->depth.data() + o->depth.size();
-            const auto read = std::from_chars(o->depth.data(), end, depth);
-            if (read.ec != std::errc() || read.ptr != end) return usage("--depth " + o->depth + ": write a number of levels");
+            const auto parsed = parseCount(o->depth, 0, depth);
+            if (!parsed) return usage("--depth: " + parsed.error().detail);
+            depth = static_cast<u32>(*parsed);
         }
         return withClientCode(all.settings, [&](Client& client) { return find(client, *o, bytes, newer, depth); });
     });

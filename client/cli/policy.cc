@@ -7,6 +7,7 @@
 #include "client/cli/admin.h"
 #include "client/cli/all.h"
 #include "core/base/config.h"
+#include "core/base/spelling.h"
 #include "core/data/geometry.h"
 
 namespace skua::cli {
@@ -33,50 +34,75 @@ Result<std::vector<SchemeStep>> parseScheme(const std::string& text) {
             TRY(step.up_to, parseBytes(one.substr(0, colon)));
             blocks = one.substr(colon + 1);
         }
-        unsigned data = 0, parity = 0;
-        char rest = 0;
-        if (std::sscanf(blocks.c_str(), "%u+%u%c", &data, &parity, &rest) != 2 || data > kMaxData || parity > kMaxParity)
-            return Error(Code::Invalid, "scheme: \"" + one + "\" is not [UP_TO:]DATA+PARITY, as 4+2 or 1M:1+2");
-        step.data = static_cast<u8>(data);
-        step.parity = static_cast<u8>(parity);
+        const auto plus = blocks.find('+');
+        const auto data = parseCount(blocks.substr(0, plus), 0, kMaxData);
+        const auto parity = parseCount(plus == blocks.npos ? "" : blocks.substr(plus + 1), 0, kMaxParity);
+        if (!data || !parity) return Error(Code::Invalid, "\"" + one + "\" is not [UP_TO:]DATA+PARITY, as 4+2 or 1M:1+2");
+        step.data = static_cast<u8>(*data);
+        step.parity = static_cast<u8>(*parity);
         steps.push_back(step);
     }
     return steps;
 }
 
-// An empty value: inherited again.
-Result<> apply(Policy& policy, const std::string& setting) {
-    const auto equals = setting.find('=');
-    if (equals == setting.npos) return Error(Code::Invalid, "\"" + setting + "\" is not a setting; write KEY=VALUE");
-    const std::string key = setting.substr(0, equals), value = setting.substr(equals + 1);
+std::string schemeText(const std::vector<SchemeStep>& steps, std::string (*size)(u64)) {
+    std::string out;
+    for (const SchemeStep& s : steps)
+        out += fmt::format("{}{}{}+{}", out.empty() ? "" : ",", s.up_to < kMaxSpan ? size(s.up_to) + ":" : "", s.data, s.parity);
+    return out;
+}
+
+// Returns the value as it was understood, with its unit. An empty value is inherited again.
+Result<std::string> setValue(Policy& policy, const std::string& key, const std::string& value) {
     const bool none = value.empty();
+    const std::string inherited = "(inherited)", unlimited = "(no limit of its own)";
     if (key == "scheme") {
         TRY(policy.scheme, parseScheme(value));
-    } else if (key == "cell" || key == "span") {
-        u64 bytes = 0;
-        if (!none) { TRY(bytes, parseBytes(value)); }
-        if (bytes > kMaxSpan) return Error(Code::Invalid, key + ": at most 512M");
-        (key == "cell" ? policy.cell : policy.span) = static_cast<u32>(bytes);
-    } else if (key == "inline") {
-        u64 bytes = 0;
-        if (!none) { TRY(bytes, parseBytes(value)); }
-        if (bytes > kMaxInline) return Error(Code::Invalid, "inline: at most 64K");
-        policy.inline_most = none ? 0 : static_cast<u32>(bytes) + 1;
-    } else if (key == "retention") {
-        u64 ns = 0;
-        if (!none) { TRY(ns, parseDuration(value)); }
-        policy.retention = none ? 0 : ns + 1;
-    } else if (key == "class") {
-        policy.disk_class = value;
-    } else if (key == "quota" || key == "quota_bytes" || key == "quota_entries") {
-        u64 n = 0;
-        if (!none) { TRY(n, parseBytes(value)); }
-        (key == "quota_entries" ? policy.quota_entries : policy.quota_bytes) = n;
-    } else {
-        return Error(Code::Invalid,
-                     "\"" + key + "\" is unknown; use scheme, cell, span, inline, retention, class, quota or quota_entries");
+        return policy.scheme.empty() ? inherited : schemeText(policy.scheme, bytesText);
     }
-    return Ok{};
+    if (key == "class") {
+        policy.disk_class = value;
+        return none ? inherited : value;
+    }
+    if (key == "retention") {
+        TRY(const u64 ns, parseDuration(none ? "0" : value));
+        policy.retention = none ? 0 : ns + 1;
+        return none ? inherited : durationText(ns);
+    }
+    if (key == "quota_entries") {
+        TRY(policy.quota_entries, parseLargeCount(none ? "0" : value));
+        return policy.quota_entries == 0 ? unlimited : std::to_string(policy.quota_entries);
+    }
+    TRY(const u64 bytes, parseBytes(none ? "0" : value));
+    if (key == "inline") {
+        if (bytes > kMaxInline) return Error(Code::Invalid, "at most 64K");
+        policy.inline_most = none ? 0 : static_cast<u32>(bytes) + 1;
+        return none ? inherited : bytesText(bytes);
+    }
+    if (key == "cell" || key == "span") {
+        if (bytes > kMaxSpan) return Error(Code::Invalid, "at most 512M");
+        (key == "cell" ? policy.cell : policy.span) = static_cast<u32>(bytes);
+        return bytes == 0 ? inherited : bytesText(bytes);
+    }
+    policy.quota_bytes = bytes;
+    return bytes == 0 ? unlimited : bytesText(bytes);
+}
+
+// Returns the setting as it was understood: "retention=30s" for "retention=30".
+Result<std::string> apply(Policy& policy, const std::string& setting) {
+    const auto equals = setting.find('=');
+    if (equals == setting.npos) return Error(Code::Invalid, "\"" + setting + "\" is not a setting; write KEY=VALUE");
+    const std::string key = setting.substr(0, equals);
+    const std::vector<std::string> keys = {"scheme", "cell",  "span",        "inline",       "retention",
+                                           "class",  "quota", "quota_bytes", "quota_entries"};
+    if (std::ranges::count(keys, key) == 0) {
+        const std::string hint = didYouMean(key, keys);
+        return Error(Code::Invalid, "\"" + key + "\" is unknown" + (hint.empty() ? "; use" : hint + " Use") +
+                                        " scheme, cell, span, inline, retention, class, quota or quota_entries");
+    }
+    const auto understood = setValue(policy, key, setting.substr(equals + 1));
+    if (!understood) return Error(Code::Invalid, key + ": " + understood.error().detail);
+    return key + "=" + *understood;
 }
 
 nlohmann::json json(const Policy& p) {
@@ -93,15 +119,14 @@ nlohmann::json json(const Policy& p) {
 }
 
 std::string text(const Policy& p) {
-    std::string out, scheme;
-    for (const SchemeStep& s : p.scheme)
-        scheme += (scheme.empty() ? "" : ",") + (s.up_to < kMaxSpan ? std::to_string(s.up_to) + ":" : std::string()) +
-                  std::to_string(s.data) + "+" + std::to_string(s.parity);
+    const std::string scheme = schemeText(p.scheme, [](u64 bytes) { return std::to_string(bytes); });
+    std::string out;
     if (!scheme.empty()) out += "  scheme=" + scheme + "\n";
     if (p.cell) out += "  cell=" + std::to_string(p.cell) + "\n";
     if (p.span) out += "  span=" + std::to_string(p.span) + "\n";
     if (p.inline_most) out += "  inline=" + std::to_string(p.inline_most - 1) + "\n";
-    if (p.retention) out += "  retention=" + std::to_string((p.retention - 1) / kSecond) + "s\n";
+    if (const u64 ns = p.retention - 1; p.retention)
+        out += "  retention=" + (ns % kSecond ? durationText(ns) : std::to_string(ns / kSecond) + "s") + "\n";
     if (!p.disk_class.empty()) out += "  class=" + p.disk_class + "\n";
     if (p.quota_bytes) out += "  quota_bytes=" + std::to_string(p.quota_bytes) + "\n";
     if (p.quota_entries) out += "  quota_entries=" + std::to_string(p.quota_entries) + "\n";
@@ -191,7 +216,11 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     auto policy = co_await client.metadata.getPolicy(dir);
     if (!policy) co_return client::withPath(policy.error(), path);
     Policy own = policy->own;
-    for (const std::string& one : settings) CO_TRY_OK(apply(own, one));
+    std::string what;
+    for (const std::string& one : settings) {
+        CO_TRY(const std::string understood, apply(own, one));
+        what += (what.empty() ? " " : ", ") + understood;
+    }
     std::string why = geometry::objection(own);
     const bool other = !(own.scheme == policy->own.scheme);
     if (why.empty() && other && dir == kRoot) adjustSpan(own, policy->own, settings);
@@ -208,8 +237,6 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
         print(nlohmann::json{{"directories", *changed}});
         co_return Ok{};
     }
-    std::string what;
-    for (const std::string& one : settings) what += " " + one;
     print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what,
                       enforced && settings.size() == 1 ? "" : "for new files ", *changed, *changed == 1 ? "y" : "ies"));
     for (const std::string& one : settings)

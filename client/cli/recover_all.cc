@@ -189,6 +189,7 @@ int recoverAll(const Commands& all, const std::vector<std::string>& keep, bool y
     if (!config) return fail(config.error());
     auto keys = net::Keys::load(config->path("cluster_key"));
     if (!keys) return fail("this needs the cluster's key: " + keys.error().message());
+    if (auto same = config->checkCluster("cluster_key", keys->cluster()); !same) return fail(same.error().detail);
     auto addresses = config->registry();
     if (!addresses) return fail(addresses.error());
     auto ring = Ring::makeOrExit();

@@ -1,5 +1,6 @@
 #include "core/base/config.h"
 
+#include <fmt/format.h>
 #include <pwd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,14 +11,18 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <mutex>
+#include <set>
 #include <sstream>
+#include "core/base/spelling.h"
 #include "core/base/text_file.h"
+#include "core/base/values.h"
 
 namespace skua {
 
 namespace {
 
-constexpr std::size_t kMaxFile = 1u << 20;
+constexpr std::size_t kMaxFile = 1u << 20, kMostWarnings = 10, kLongestKeyShown = 60;
 
 std::string lower(std::string_view s) {
     std::string out(s);
@@ -68,6 +73,7 @@ Result<Config> Config::parse(std::string_view text, const std::string& name) {
             return Error(Code::Invalid, name + " line " + std::to_string(line) + ": expected `key = value`");
         if (!c.values_.emplace(lower(key), unquoted(trimmed(one.substr(equals + 1)))).second)
             return Error(Code::Invalid, name + " line " + std::to_string(line) + ": " + std::string(key) + " is given twice");
+        c.lines_[lower(key)] = line;
     }
     return c;
 }
@@ -78,6 +84,29 @@ Result<Config> Config::load(const std::string& path) {
     if (in) text << in.rdbuf();
     if (!in) return Error(fromErrno(errno ? errno : EIO), path + ": cannot be read (" + std::strerror(errno ? errno : EIO) + ")");
     return parse(text.str(), path);
+}
+
+Result<Config> Config::loadSettings(const std::string& path) {
+    TRY(Config config, load(path));
+    // Never destroyed: other threads may read the file again while the process ends.
+    static auto& guard = *new std::mutex;
+    static auto& told = *new std::set<std::string>;
+    const std::lock_guard lock(guard);
+    for (const std::string& warning : config.warnings())
+        if (told.size() < kMostWarnings && told.insert(warning.substr(path.size())).second) // a file can have several paths
+            std::fprintf(stderr, "%s: warning: %s\n", program_invocation_short_name, warning.c_str());
+    return config;
+}
+
+std::vector<std::string> Config::warnings() const {
+    const std::vector<std::string> known = {"cluster",     "registry", "key",    "cluster_key",
+                                            "reservation", "disks",    "shards", "replicas"};
+    std::vector<std::string> out;
+    for (const auto& [key, line] : lines_)
+        if (out.size() < kMostWarnings && std::ranges::count(known, key) == 0)
+            out.push_back(fmt::format("{} line {}: the key '{}' is unknown and has no effect{}", file_, line,
+                                      key.substr(0, kLongestKeyShown), didYouMean(key, known)));
+    return out;
 }
 
 namespace {
@@ -105,13 +134,13 @@ bool hereIsSkuaMount() {
 } // namespace
 
 Result<Config> Config::find(const std::string& from_flag) {
-    if (!from_flag.empty()) return load(from_flag);
-    if (const char* env = std::getenv("SKUA_CONFIG"); env && *env) return load(env);
+    if (!from_flag.empty()) return loadSettings(from_flag);
+    if (const char* env = std::getenv("SKUA_CONFIG"); env && *env) return loadSettings(env);
     const std::string places[] = {"skua.conf", homeFolder() + "/.config/skua/skua.conf", "/etc/skua/skua.conf",
                                   defaultClusterFolder() + "/skua.conf"};
     const bool in_mount = hereIsSkuaMount();
     for (const auto& place : places)
-        if (!(in_mount && place == places[0]) && exists(place)) return load(place);
+        if (!(in_mount && place == places[0]) && exists(place)) return loadSettings(place);
     return Config();
 }
 
@@ -135,6 +164,28 @@ Result<ClusterId> Config::cluster() const {
     if (!id)
         return Error(Code::Invalid, (file_.empty() ? "no skua.conf was found" : file_) + ": `cluster` must be 16 hex digits");
     return ClusterId{*id};
+}
+
+Result<> Config::checkCluster(const std::string& key, ClusterId id, const std::vector<std::string>& registry_flag) const {
+    const std::string named = get("cluster");
+    const bool elsewhere = source(key) != file_ && (!registry_flag.empty() || source("registry") != file_);
+    if (named.empty() || (elsewhere && source("cluster") == file_)) return Ok{};
+    if (const auto number = fromHex(named); number && *number == id.value) return Ok{};
+    Error wrong(Code::Invalid);
+    wrong.detail = fmt::format( // two paths can be longer than what the constructor keeps
+        "{}: `cluster` is {}, but the key {} belongs to another cluster, {}; correct `cluster`, or name the right key with `{}`",
+        source("cluster"), named.substr(0, kLongestKeyShown), path(key), toHex(id.value), key);
+    return wrong;
+}
+
+Result<u64> Config::count(const std::string& key) const {
+    const auto value = stored(key).empty() ? Result<u64>(u64{0}) : parseCount(stored(key));
+    return value ? value : Error(Code::Invalid, fmt::format("{}: `{}`: {}", file_, key, value.error().detail));
+}
+
+Result<u64> Config::seconds(const std::string& key) const {
+    const auto value = get(key).empty() ? Result<u64>(u64{0}) : parseWhole(get(key), kInSeconds);
+    return value ? value : Error(Code::Invalid, fmt::format("{}: `{}`: {}", source(key), key, value.error().detail));
 }
 
 Result<std::vector<std::string>> Config::registry() const {

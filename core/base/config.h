@@ -4,6 +4,8 @@
 //   registry = 127.0.0.1:4711, 127.0.0.1:4712
 //   key = local.key                         a client's key file; relative to the file that says so
 //   cluster_key = cluster.key               servers only
+//   reservation = 1h                        how long the ids that a writer reserves stay valid
+//   disks, shards, replicas                 what a local cluster has; only `skua cluster` reads and writes them
 //
 // Searched: flag, SKUA_* environment (SKUA_REGISTRY and so on, key by key), then one file: --config,
 // SKUA_CONFIG, ./skua.conf, ~/.config/skua/skua.conf, /etc/skua/skua.conf, and that of the default local
@@ -22,6 +24,8 @@ public:
     // `name` is the file's, for messages and for relative paths.
     static Result<Config> parse(std::string_view text, const std::string& name);
     static Result<Config> load(const std::string& path);
+    // The same for a skua.conf: prints warnings() to stderr, each of them once in the life of the process.
+    static Result<Config> loadSettings(const std::string& path);
     // By the search order; `from_flag` may be empty. No file at all is an empty Config (file() is "").
     static Result<Config> find(const std::string& from_flag);
 
@@ -40,9 +44,17 @@ public:
     Result<std::string> clusterKey() const;            // the path of the servers' key; NotFound if nothing names it
     std::string path(const std::string& key) const;    // "" if not set; relative to the file's folder
     std::string text() const;                          // as a file has it
+    Result<u64> count(const std::string& key) const;   // the file's alone; 0 if not set
+    Result<u64> seconds(const std::string& key) const; // 0 if not set
+    // Refuses a `cluster` other than `id`, which the key file that `key` names belongs to. The file's `cluster` does not count if
+    // both the key and the registry are named elsewhere: by the environment, or by `registry_flag`.
+    Result<> checkCluster(const std::string& key, ClusterId id, const std::vector<std::string>& registry_flag = {}) const;
+    // A sentence for each key that a skua.conf does not have. Such keys are no error, since a later release may know them.
+    std::vector<std::string> warnings() const;
 
 private:
     std::map<std::string, std::string> values_;
+    std::map<std::string, std::size_t> lines_; // where the file has each key
     std::string file_;
 };
 

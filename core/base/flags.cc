@@ -1,11 +1,14 @@
 #include "core/base/flags.h"
 
+#include <fmt/format.h>
 #include <sys/resource.h>
 #include <algorithm>
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
+#include <limits>
 #include "core/base/man.h"
+#include "core/base/spelling.h"
 #include "core/base/version.h"
 
 namespace skua {
@@ -35,19 +38,28 @@ std::string unmarked(std::string word) {
     if (word.starts_with(kMark)) word.erase(0, 1);
     return word;
 }
-// CLI11 would take 18446744073709551615 for -1.
-std::string notNegative(const std::string& number) {
-    return number.starts_with('-') ? number + " is less than 0" : std::string();
+// Our parsers read each value, and CLI11 gets it in its plainest form. By itself it would read 010 as 8, and accept nan.
+template <class Parse>
+CLI::Validator readBy(Parse parse) {
+    const auto rewrite = [parse](std::string& text) {
+        const auto value = parse(unmarked(text));
+        if (!value) return value.error().detail;
+        text = fmt::format("{}", *value);
+        return std::string();
+    };
+    return CLI::Validator(rewrite, "");
 }
+Result<i64> signedCount(std::string_view text) {
+    const bool negative = text.starts_with('-');
+    TRY(const u64 count, parseCount(text.substr(negative), 0, std::numeric_limits<i64>::max()));
+    return negative ? -static_cast<i64>(count) : static_cast<i64>(count);
+}
+const char* typeName(const Unit& unit) { return unit.kind == Unit::Kind::kSize ? "SIZE" : "TIME"; }
+
 std::vector<std::string> allMarked(std::vector<std::string> words) {
     for (std::string& word : words) word = marked(word);
     std::reverse(words.begin(), words.end()); // as CLI11 wants them
     return words;
-}
-std::string messageOf(const CLI::ParseError& e) {
-    std::string text = e.what();
-    std::erase(text, kMark);
-    return text;
 }
 
 // As people write it: a positional that names several things itself ("SOURCE... DEST") gets no dots more.
@@ -79,33 +91,35 @@ std::string usageOf(const CLI::App* app) {
     return text + "\n`" + pathOf(app) + " --help` explains everything\n";
 }
 
-// Letters to insert, drop, change or swap.
-std::size_t distance(const std::string& a, const std::string& b) {
-    std::vector<std::vector<std::size_t>> d(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
-    for (std::size_t i = 0; i <= a.size(); i++)
-        for (std::size_t j = 0; j <= b.size(); j++) {
-            if (i == 0 || j == 0) {
-                d[i][j] = i + j;
-                continue;
-            }
-            d[i][j] = std::min({d[i - 1][j] + 1, d[i][j - 1] + 1, d[i - 1][j - 1] + (a[i - 1] != b[j - 1])});
-            if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1]) d[i][j] = std::min(d[i][j], d[i - 2][j - 2] + 1);
-        }
-    return d[a.size()][b.size()];
-}
-
 std::string unknownCommand(const CLI::App* app, const std::string& word) {
-    std::string near;
-    std::size_t least = word.size() <= 3 ? 2 : 3; // how far is too far
-    for (const CLI::App* c : commandsOf(app)) {
-        const std::string name = c->get_name();
-        const bool begins = word.size() > 1 && name.starts_with(word);
-        const std::size_t d = begins ? 1 : word.size() < 40 ? distance(word, name) : least;
-        if (d < least) near = name, least = d;
-    }
+    std::vector<std::string> names;
+    for (const CLI::App* c : commandsOf(app)) names.push_back(c->get_name());
+    const std::string near = nearestName(word, names);
     const std::string path = pathOf(app), group = app->get_parent() ? app->get_name() + " " : "";
     return "unknown command '" + group + word.substr(0, 80) + "'" +
            (near.empty() ? "; `" : "; did you mean '" + group + near + "'? `") + path + " --help` lists them";
+}
+
+// The command that the words named, as far as they were understood.
+const CLI::App* deepest(const CLI::App* app) {
+    while (!app->get_subcommands().empty()) app = app->get_subcommands().back();
+    return app;
+}
+
+// A misspelt option comes first, because it explains why a required one is missing.
+std::string messageOf(const CLI::App* program, const CLI::ParseError& e) {
+    std::vector<std::string> names;
+    for (const CLI::Option* o : deepest(program)->get_options())
+        names.insert(names.end(), o->get_lnames().begin(), o->get_lnames().end());
+    for (const std::string& word : program->remaining(true)) {
+        if (word == "--") break;
+        if (!word.starts_with("--")) continue;
+        const std::string name = word.substr(0, word.find('=')), near = nearestName(name.substr(2), names);
+        if (!near.empty() && "--" + near != name) return "unknown option '" + name + "'; did you mean '--" + near + "'?";
+    }
+    std::string text = e.what();
+    std::erase(text, kMark);
+    return text;
 }
 
 // What is wrong with the words that should be commands; empty: nothing, as far as we can see.
@@ -172,14 +186,24 @@ void Flags::common(Common& to) {
 void Flags::option(const std::string& name, std::string& to, const std::string& help) { SKUA_ADD(!to.empty()); }
 void Flags::option(const std::string& name, u64& to, const std::string& help) {
     SKUA_ADD(true);
-    o->check(notNegative);
+    o->transform(readBy([](const std::string& text) { return parseCount(text); }));
 }
 void Flags::option(const std::string& name, u32& to, const std::string& help) {
     SKUA_ADD(true);
-    o->check(notNegative);
+    o->transform(readBy([](const std::string& text) { return parseCount(text, 0, ~u32{0}); }));
 }
-void Flags::option(const std::string& name, i64& to, const std::string& help) { SKUA_ADD(true); }
-void Flags::option(const std::string& name, double& to, const std::string& help) { SKUA_ADD(true); }
+void Flags::option(const std::string& name, i64& to, const std::string& help) {
+    SKUA_ADD(true);
+    o->transform(readBy(signedCount));
+}
+void Flags::option(const std::string& name, u64& to, const Unit& unit, const std::string& help) {
+    SKUA_ADD(true);
+    o->type_name(typeName(unit))->transform(readBy([unit](const std::string& text) { return parseWhole(text, unit); }));
+}
+void Flags::option(const std::string& name, double& to, const std::string& help) {
+    SKUA_ADD(true);
+    o->type_name(typeName(kInSeconds))->transform(readBy(parseSeconds));
+}
 void Flags::option(const std::string& name, std::vector<std::string>& to, const std::string& help) {
     SKUA_ADD(!to.empty());
     o->delimiter(',')->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)->allow_extra_args(false);
@@ -189,7 +213,9 @@ void Flags::repeated(const std::string& name, std::vector<std::string>& to, cons
     o->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)->allow_extra_args(false);
 }
 #undef SKUA_ADD
-void Flags::flag(const std::string& name, bool& to, const std::string& help) { inner_->app->add_flag(name, to, help); }
+void Flags::flag(const std::string& name, bool& to, const std::string& help) {
+    inner_->app->add_flag(name, to, help)->transform(readBy(parseSwitch));
+}
 void Flags::positional(const std::string& name, std::string& to, const std::string& help, bool required) {
     inner_->app->add_option(name, to, help)->required(required)->transform(unmarked);
 }
@@ -268,9 +294,8 @@ void Flags::parse(int argc, char** argv) {
             inner_->app->parse(allMarked(std::vector<std::string>(argv + 1, argv + argc)));
             return;
         } catch (const CLI::ParseError& e) {
-            if (e.get_exit_code() == 0) std::exit(inner_->app->exit(e));              // prints help or version
-            while (!at->get_subcommands().empty()) at = at->get_subcommands().back(); // as far as it was understood
-            wrong = messageOf(e) + "\n" + usageOf(at);
+            if (e.get_exit_code() == 0) std::exit(inner_->app->exit(e)); // prints help or version
+            wrong = messageOf(at, e) + "\n" + usageOf(deepest(at));
             wrong.pop_back();
         }
     }
@@ -282,7 +307,7 @@ Result<> Flags::tryParse(std::vector<std::string> arguments) {
     if (const std::string wrong = commandProblem(inner_->app, arguments); !wrong.empty()) return Error(Code::Invalid, wrong);
     try {
         inner_->app->parse(allMarked(std::move(arguments)));
-    } catch (const CLI::ParseError& e) { return Error(Code::Invalid, messageOf(e)); }
+    } catch (const CLI::ParseError& e) { return Error(Code::Invalid, messageOf(inner_->app, e)); }
     return Ok{};
 }
 

@@ -2,12 +2,12 @@
 //
 //   Flags flags("skua-shard", "Serves a part of the namespace.");
 //   Common common; flags.common(common);
-//   u64 cache_mib = 256; flags.option("--cache-mib", cache_mib, "Memory for the cache, MiB");
+//   u64 cache_mib = 256; flags.option("--cache-mib", cache_mib, kInMib, "Memory for the cache, MiB");
 //   Flags& format = flags.command("format", "Makes a disk"); format.positional("DIR", dirs, "Where");
 //   flags.parse(argc, argv);         exits: 0 after --help and --version, 2 on a usage error, which it tells with the
 //                                    usage of that command; of an unknown command with the nearest one there is
 //
-// Variables that options write to outlive parse(). Defaults are shown in the help.
+// Variables that options write to outlive parse(). Defaults are shown in the help. Values are read as values.h says.
 #pragma once
 
 #include <functional>
@@ -15,6 +15,7 @@
 #include <string>
 #include <vector>
 #include "core/base/result.h"
+#include "core/base/values.h"
 
 namespace skua {
 
@@ -50,7 +51,9 @@ public:
     void option(const std::string& name, u64& to, const std::string& help);
     void option(const std::string& name, u32& to, const std::string& help);
     void option(const std::string& name, i64& to, const std::string& help);
-    void option(const std::string& name, double& to, const std::string& help);
+    // A size or a duration. `to` counts `unit`, and so does a number that is typed without a unit.
+    void option(const std::string& name, u64& to, const Unit& unit, const std::string& help);
+    void option(const std::string& name, double& to, const std::string& help);                     // a duration, in seconds
     void option(const std::string& name, std::vector<std::string>& to, const std::string& help);   // repeated, or a,b,c
     void repeated(const std::string& name, std::vector<std::string>& to, const std::string& help); // repeated; commas stay
     void flag(const std::string& name, bool& to, const std::string& help);
