@@ -2,8 +2,8 @@
 
 #include <filesystem>
 #include <iterator>
-#include <sstream>
 #include "client/cli/local_cluster.h"
+#include "client/cli/setup/server_env.h"
 
 namespace skua::cli {
 
@@ -24,13 +24,10 @@ Task<> askBlockServer(net::Transport& transport, net::Address server, DiskInfos&
 std::vector<std::string> serverFolders(const std::string& config) {
     if (config.empty()) return {};
     const LocalCluster here(std::filesystem::absolute(config).parent_path().string());
-    std::string env = readWhole(here.path("server.env"));
-    std::ranges::replace(env, '=', ' ');
-    std::istringstream in(env);
-    std::vector<std::string> words{std::istream_iterator<std::string>(in), {}};
+    std::vector<std::string> words;
     for (const std::string& name : here.names())
         if (const auto command = here.commandOf(name)) words.insert(words.end(), command->begin(), command->end());
-    std::vector<std::string> folders;
+    std::vector<std::string> folders = ServerEnv::parse(readWhole(here.path("server.env"))).list(Service::kBlocks, "--dir");
     for (std::size_t i = 1; i < words.size(); i++)
         if (words[i - 1] == "--dir") std::ranges::copy(splitList(words[i]), std::back_inserter(folders));
     return folders;

@@ -103,10 +103,30 @@ Result<> checkSame(const SetupWish& wish, SetupPlan& plan, const ServerEnv& befo
     return Ok{};
 }
 
-std::string addressBefore(const ServerEnv& env) {
+bool anyAddress(const std::string& host) { return host == "0.0.0.0" || host == "::"; }
+
+// An administrator may have added addresses to --listen. That of a metadata machine is the one in skua.conf.
+std::string addressBefore(const MachineFacts& machine, const std::string& wished) {
+    std::vector<std::string> hosts;
     for (const Service service : kServices)
-        if (const std::string at = env.get(service, "--listen"); !at.empty()) return hostOf(at);
-    return {};
+        for (const std::string& at : machine.env.list(service, "--listen"))
+            if (!anyAddress(hostOf(at))) hosts.push_back(hostOf(at));
+    for (const std::string& at : splitList(machine.config.stored("registry")))
+        if (std::ranges::count(hosts, hostOf(at))) return hostOf(at);
+    return hosts.empty() ? std::string() : std::ranges::count(hosts, wished) ? wished : hosts.front();
+}
+
+// A server keeps its addresses, except the one that the machine no longer has.
+Result<> setListen(SetupPlan& plan, Service service, const std::string& before, u64 port) {
+    std::vector<std::string> all = splitList(plan.env.get(service, "--listen"));
+    if (all.empty()) {
+        TRY(const std::string first, withPort(plan.address, port));
+        all.push_back(first);
+    }
+    for (std::string& at : all)
+        if (hostOf(at) == before && before != plan.address) { TRY(at, withPort(plan.address, portOf(at))); }
+    plan.env.set(service, "--listen", fmt::format("{}", fmt::join(all, ",")));
+    return Ok{};
 }
 
 // --- disks --------------------------------------------------------------------------------------------------------
@@ -145,7 +165,7 @@ Result<> addDisks(const SetupWish& wish, const MachineFacts& machine, SetupPlan&
     std::map<u64, std::vector<std::string>> fresh; // by file system
     for (const DiskFacts& disk : machine.disks) {
         TRY_OK(checkDisk(wish, disk, machine.cluster));
-        const bool known = std::ranges::count(all, disk.path) > 0;
+        const bool known = disk.listed || std::ranges::count(all, disk.path) > 0;
         if (known && disk.cluster.empty()) {
             if (disk.on_root)
                 return refused(
@@ -177,15 +197,21 @@ Result<> addDisks(const SetupWish& wish, const MachineFacts& machine, SetupPlan&
 
 std::vector<std::string> SetupPlan::others() const {
     std::vector<std::string> out;
-    for (const std::string& one : registry)
-        if (hostOf(one) != address) out.push_back(hostOf(one));
+    for (const std::string& one : otherRegistries()) out.push_back(hostOf(one));
+    return out;
+}
+
+std::vector<std::string> SetupPlan::otherRegistries() const {
+    std::vector<std::string> out = registry;
+    std::erase_if(out, [&](const std::string& one) { return hostOf(one) == address; });
     return out;
 }
 
 Result<SetupPlan> planSetup(const SetupWish& wish, const MachineFacts& machine) {
+    if (const std::string why = machine.env.objection(); !why.empty()) return refused(fmt::format("{} {}", kSetupEnv, why));
     SetupPlan plan;
     plan.env = machine.env;
-    const std::string before = addressBefore(machine.env);
+    const std::string before = addressBefore(machine, wish.address);
     plan.makes_cluster = machine.config.stored("cluster").empty();
     if (plan.makes_cluster) TRY_OK(checkNewCluster(wish, machine));
     if (wish.address.empty() && before.empty())
@@ -236,14 +262,15 @@ Result<SetupPlan> planSetup(const SetupWish& wish, const MachineFacts& machine) 
         const Service service = kServices[i];
         if (service == Service::kBlocks ? !blocks : !metadata) continue;
         const std::string old = machine.env.get(service, "--listen"), server = serviceName(service) + "-" + name;
-        if (const std::string was = machine.env.get(service, "--name"); !was.empty() && was != server)
+        const std::string was = machine.env.get(service, "--name");
+        if (!was.empty() && was != server && !wish.name.empty())
             return refused(fmt::format("this machine's servers are there already, as {}; they keep their names", was));
-        TRY(const std::string listen, withPort(plan.address, old.empty() ? port + i : portOf(old)));
-        plan.env.set(service, "--name", server);
-        if (service != Service::kBlocks) plan.env.set(service, "--dir", std::string(kSetupData) + "/" + serviceName(service));
-        else if (!wish.domain.empty() || !plan.env.given(service, "--domain"))
+        if (was.empty()) plan.env.set(service, "--name", server);
+        if (service != Service::kBlocks && plan.env.get(service, "--dir").empty())
+            plan.env.set(service, "--dir", std::string(kSetupData) + "/" + serviceName(service));
+        if (service == Service::kBlocks && (!wish.domain.empty() || !plan.env.given(service, "--domain")))
             plan.env.set(service, "--domain", wish.domain.empty() ? name : wish.domain);
-        plan.env.set(service, "--listen", listen);
+        TRY_OK(setListen(plan, service, before, port + i));
         const u64 monitor = port + i + kSetupToMonitor;
         if (old.empty() && monitor <= 65'535) plan.env.set(service, "--monitor", fmt::format("127.0.0.1:{}", monitor));
         plan.runs.push_back(service);

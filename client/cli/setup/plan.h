@@ -5,7 +5,7 @@
 //   skua.conf                    this machine joins its cluster, or gets more disks
 //
 // A machine runs metadata servers if `registry =` of skua.conf has its address. Ports: the registry's as it stands there, then
-// coordinator, shards and blocks on the next three. A server that is there keeps its name and its port.
+// coordinator, shards and blocks on the next three. A server that is there keeps its name, its folder and its addresses.
 #pragma once
 
 #include <string>
@@ -17,6 +17,7 @@
 namespace skua::cli {
 
 inline constexpr const char* kSetupConfig = "/etc/skua/skua.conf";
+inline constexpr const char* kSetupEnv = "/etc/skua/server.env";
 inline constexpr const char* kSetupData = "/var/lib/skua";
 inline constexpr u64 kSetupPort = 4711, kSetupShards = 16;
 inline constexpr u64 kSetupToMonitor = 5000; // from a server's port to that of its metrics (core/net/monitor.h)
@@ -32,6 +33,7 @@ struct SetupWish {
 struct DiskFacts {
     std::string path;                   // absolute, without links
     bool folder = false;                // there is such a folder
+    bool listed = false;                // server.env names it, perhaps by another path
     bool on_root = false;               // on the file system of /
     std::string cluster;                // it is a disk of this cluster already
     std::string content;                // a file or folder that is there and keeps it from being formatted
@@ -64,6 +66,7 @@ struct SetupPlan {
 
     // The machines of `registry` but this one.
     std::vector<std::string> others() const;
+    std::vector<std::string> otherRegistries() const; // the same with their ports
 };
 
 // An Error's detail says what to do; then nothing is to be changed.

@@ -107,7 +107,7 @@ Result<> startUnits(const std::vector<Service>& runs, const std::vector<Service>
 Result<> waitListening(const ServerEnv& env, const std::vector<Service>& services, u64 limit_ms) {
     u64 waited_ms = 0;
     for (const Service service : services) {
-        const std::string at = env.get(service, "--listen");
+        const std::string given = env.get(service, "--listen"), at = given.substr(0, given.find(','));
         TRY(const net::SocketAddress address, net::parseAddress({at}));
         for (; !answers(address); waited_ms += kPollUs / 1000) {
             if (waited_ms >= limit_ms)

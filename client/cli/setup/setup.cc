@@ -26,8 +26,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
-constexpr const char *kFolder = "/etc/skua", *kServerEnv = "/etc/skua/server.env", *kClusterKey = "/etc/skua/cluster.key",
-                     *kClientKey = "/etc/skua/client.key";
+constexpr const char *kFolder = "/etc/skua", *kClusterKey = "/etc/skua/cluster.key", *kClientKey = "/etc/skua/client.key";
 constexpr u64 kListenLimitMs = 20'000;
 
 std::string whyOf(const Error& error) { return error.detail.empty() ? error.message() : error.detail; }
@@ -90,7 +89,7 @@ Result<MachineFacts> lookAround(const SetupWish& wish) {
     machine.host = std::string(host).substr(0, std::string(host).find('.'));
     machine.addresses = ownAddresses();
     std::error_code ec;
-    if (fs::exists(kSetupConfig, ec)) { TRY(machine.config, Config::load(kSetupConfig)); }
+    if (fs::exists(kSetupConfig, ec)) { TRY(machine.config, Config::loadSettings(kSetupConfig)); }
     machine.cluster = machine.config.stored("cluster");
     if (fs::exists(kClusterKey, ec)) {
         TRY(const net::Keys keys, net::Keys::load(kClusterKey));
@@ -103,13 +102,17 @@ Result<MachineFacts> lookAround(const SetupWish& wish) {
         return Error(Code::NotFound,
                      fmt::format("{} is missing: copy it from a machine that runs servers of this cluster", kClusterKey));
     }
-    machine.env = ServerEnv::parse(readWhole(kServerEnv));
+    if (fs::exists(kSetupEnv, ec) && ::access(kSetupEnv, R_OK) != 0)
+        return Error(fromErrno(errno), fmt::format("{} cannot be read: {}", kSetupEnv, std::strerror(errno)));
+    machine.env = ServerEnv::parse(readWhole(kSetupEnv));
     for (const char* kind : {"registry", "cdc", "shard"}) {
         const std::string folder = std::string(kSetupData) + "/" + kind;
         machine.has_metadata = machine.has_metadata || (fs::exists(folder, ec) && !fs::is_empty(folder, ec));
     }
     for (const std::string& path : wish.disks) {
         TRY(DiskFacts disk, lookAt(path));
+        for (const std::string& listed : machine.env.list(Service::kBlocks, "--dir"))
+            disk.listed = disk.listed || fs::equivalent(listed, disk.path, ec);
         const auto same = [&](const DiskFacts& other) { return other.path == disk.path; };
         if (std::ranges::none_of(machine.disks, same)) machine.disks.push_back(std::move(disk));
     }
@@ -166,6 +169,16 @@ Result<> formatDisk(const NewDisk& disk, const std::string& cluster) {
     return runProgram(command);
 }
 
+// The file keeps its mode, and a link to it stays a link.
+Result<> writeEnv(const std::string& text) {
+    if (text == readWhole(kSetupEnv)) return Ok{};
+    std::error_code ec;
+    const std::string path = fs::canonical(kSetupEnv, ec).string();
+    struct stat st{};
+    if (ec || ::stat(path.c_str(), &st) != 0) return durable::writeFile(kSetupEnv, text, durable::kShared);
+    return durable::writeFile(path, text, st.st_mode & 0777);
+}
+
 // skua.conf comes last: without it the next `setup` begins this again, and finds what is done.
 Result<> prepare(const SetupPlan& plan, std::string cluster) {
     TRY_OK(durable::makeFolders(kFolder, durable::kSharedFolder));
@@ -183,8 +196,7 @@ Result<> prepare(const SetupPlan& plan, std::string cluster) {
         TRY_OK(giveToServers(disk.path, true));
     }
     for (const std::string& disk : splitList(plan.env.get(Service::kBlocks, "--dir"))) TRY_OK(giveToServers(disk));
-    if (const std::string text = plan.env.text(); text != readWhole(kServerEnv))
-        TRY_OK(durable::writeFile(kServerEnv, text, durable::kShared));
+    TRY_OK(writeEnv(plan.env.text()));
     if (!plan.makes_cluster) return Ok{};
     return durable::writeFile(kSetupConfig, configText(cluster, plan.registry), durable::kShared);
 }
@@ -211,10 +223,8 @@ Result<> checkNames(const SetupPlan& plan) {
     TRY(const net::Keys keys, net::Keys::load(kClusterKey));
     auto ring = Ring::makeOrExit({.entries = 64});
     net::Pool pool(*ring, net::Credentials::server(keys, "skua setup"));
-    std::vector<std::string> others;
-    for (const std::string& one : plan.registry)
-        if (one != plan.env.get(Service::kRegistry, "--listen")) others.push_back(one);
-    const Result<> different = runBlocking(*ring, askNames(pool, others, "registry" + name.substr(name.find('-'))));
+    const std::string own = name.contains('-') ? "registry" + name.substr(name.find('-')) : name;
+    const Result<> different = runBlocking(*ring, askNames(pool, plan.otherRegistries(), own));
     (void)runBlocking(*ring, pool.stop());
     return different;
 }
@@ -253,8 +263,10 @@ int startServers(const SetupPlan& plan, bool foreground) {
             "\nsystemd does not run here. In a container, repeat this with --foreground. Otherwise start the servers like "
             "this:\n");
         for (const Service service : plan.runs) {
-            const auto command = commandLine(plan.env, service);
+            auto command = commandLine(plan.env, service);
             if (!command) return fail(command.error());
+            for (std::string& word : *command)
+                if (word.empty() || word.find_first_of(" \t\n\"'\\$`;&|()<>") != word.npos) word = shellQuoted(word);
             print(fmt::format("  {}\n", fmt::join(*command, " ")));
         }
         return kFine;
