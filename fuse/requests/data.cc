@@ -34,6 +34,7 @@ struct Bytes {
     u64 offset = 0;
     std::span<const u8> bytes; // the request's, until it is answered
     bool append = false, from_cache = false;
+    bool sync = false; // O_SYNC, O_DSYNC or -o sync, where the kernel sends no FSYNC
     LockUser user;
 };
 
@@ -110,6 +111,15 @@ Task<> write(Mount& mount, Request request, NodePtr node, Bytes what) {
         }
     }
     (void)co_await mount.pour(node);
+    if (what.sync) {
+        auto durable = co_await mount.makeDurable(node);
+        if (durable && node->incomplete.code != Code::Ok) durable = node->incomplete;
+        if (node->lostBytes.code != Code::Ok) durable = node->lostBytes;
+        if (!durable) {
+            node->told = request.fail(durable.error());
+            co_return Ok{};
+        }
+    }
     request.wrote(what.bytes.size());
     co_return Ok{};
 }
@@ -175,6 +185,7 @@ void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t o
     what.bytes = std::span<const u8>(reinterpret_cast<const u8*>(bytes), size);
     what.from_cache = fi->writepage;
     what.append = handleOf(fi).appends() && !fi->writepage;
+    what.sync = handleOf(fi).direct && !fi->writepage && (fi->flags & O_DSYNC);
     Request request(mount, req);
     what.user = {handleOf(fi).number, request.pid(), true};
     mount.start(write(mount, std::move(request), handleOf(fi).node, what));
