@@ -38,8 +38,8 @@ void AccessTimes::read(const NodePtr& node, int flags) {
     if (flags & O_NOATIME) return;
     const Wall now = mount_.now(), before = of(*node);
     if (before.value == 0) return; // nobody has asked for its attributes yet
-    if (mtimeOf(*node) < before && now.value < before.value + kOld) return;
     if (node->dropped || !allowed(node->directory())) return;
+    if (!(flagsNow_ & MS_STRICTATIME) && mtimeOf(*node) < before && now.value < before.value + kOld) return;
     if (node->pending) { // it goes with the commit
         node->attributes.atime = now;
         return;

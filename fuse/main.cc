@@ -300,6 +300,7 @@ int serve(Settings& settings) {
     auto session = Session::make(ring, args, operations(), &mount, settings.mountpoint, how);
     fuse_opt_free_args(&args);
     if (!session) return fail(settings, session.error());
+    if (auto set = client::completeMount(settings.mountpoint, wanted.flags); !set) return fail(settings, set.error());
     if (wanted.transport == MountOptions::Transport::kIoUring && !(*session)->overIoUring())
         log::warn("io_uring is not available for FUSE; switch it on with: echo 1 > /sys/module/fuse/parameters/enable_uring");
     mount.session = (*session)->raw();
@@ -418,6 +419,9 @@ int main(int argc, char** argv) {
     }
 
     if (settings.mount.remount) {
+        if (settings.places.size() == 1) // mount(8) names a source too, and repeats the options of fstab
+            for (const std::string& name : settings.mount.fixed)
+                std::fprintf(stderr, "skua-fuse: a remount does not change %s; unmount first to change it\n", name.c_str());
         auto done = client::remount(settings.mountpoint, settings.options);
         return done ? 0 : skua::fuse::fail(settings, done.error());
     }

@@ -22,6 +22,7 @@ void onInit(void* user, fuse_conn_info* connection) {
                            FUSE_CAP_WRITEBACK_CACHE | FUSE_CAP_HANDLE_KILLPRIV | (local_locks ? locks : 0);
     connection->want &= ~never;
     connection->want |= wanted & connection->capable;
+    connection->max_read = static_cast<const Mount*>(user)->options.max_read; // libfuse wants the same as in -o
     connection->max_readahead = kReadAhead;
     connection->max_background = kMaxBackground;
     connection->congestion_threshold = kMaxBackground * 3 / 4;

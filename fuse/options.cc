@@ -1,10 +1,134 @@
 #include "fuse/options.h"
 
-#include <cstdlib>
-#include <set>
+#include <sys/mount.h>
+#include <unistd.h>
+#include <algorithm>
+#include <functional>
+#include <map>
+#include "client/remount.h"
 #include "core/base/config.h"
+#include "core/base/spelling.h"
+#include "core/base/values.h"
 
 namespace skua::fuse {
+
+namespace {
+
+constexpr u64 kLeastMaxRead = 4096, kMostMaxRead = ~u32{0}, kMostDepth = 1024;
+constexpr double kLongestTimeout = 1e9; // seconds
+
+// For mount(8), systemd or the kernel, or without a meaning here. mount(8) repeats user_id and the like for a remount.
+const std::vector<std::string> kPassedOver = splitList(
+    "defaults,auto,noauto,user,nouser,users,nousers,owner,noowner,group,nogroup,_netdev,nofail,comment,helper,uhelper,"
+    "mand,nomand,iversion,noiversion,silent,loud,seclabel,user_id,group_id,default_permissions");
+const std::vector<std::string> kLabels = {"context", "fscontext", "defcontext", "rootcontext"}; // of SELinux
+
+// libfuse splits at commas.
+std::string forLibfuse(const std::string& option) {
+    std::string out;
+    for (const char c : option) out += c == ',' || c == '\\' ? std::string{'\\', c} : std::string{c};
+    return out;
+}
+
+Result<double> timeoutOf(const std::string& value) {
+    TRY(const double seconds, parseSeconds(value));
+    if (seconds >= kLongestTimeout) return Error(Code::Invalid, "the limit is 31 years");
+    return seconds;
+}
+
+using Switches = std::map<std::string, std::function<void(bool)>>;
+Switches switchesOf(MountOptions& o) {
+    using Transport = MountOptions::Transport;
+    const auto passOn = [&o](const char* name) {
+        return [&o, name](bool on) {
+            std::erase(o.others, name);
+            if (on) o.others.push_back(name);
+        };
+    };
+    return {
+        {"io_uring", [&o](bool on) { o.transport = on ? Transport::kIoUring : Transport::kDevFuse; }},
+        {"dev_fuse", [&o](bool on) { o.transport = on ? Transport::kDevFuse : Transport::kAutomatic; }},
+        {"pin", [&o](bool on) { o.pin = on; }},
+        {"allow_other", [&o](bool on) { o.allow_other = on, o.owner_only = !on; }},
+        {"remount", [&o](bool on) { o.remount = on; }},
+        {"writeback", [](bool) {}}, // see operations.cc
+        {"cached", [&o](bool on) { o.cached = on; }},
+        {"async_close", [&o](bool on) { o.async_close = on; }},
+        {"leases", [&o](bool on) { o.leases = on; }},
+        {"noleases", [&o](bool on) { o.leases = !on; }},
+        {"acl", [&o](bool on) { o.acl = on; }},
+        {"noacl", [&o](bool on) { o.acl = !on; }},
+        {"drop_on_kill", [&o](bool on) { o.drop_on_kill = on; }},
+        {"soft", [&o](bool on) { o.soft = on; }},
+        {"hard", [&o](bool on) { o.soft = !on; }},
+        {"local_locks", [&o](bool on) { o.local_locks = on; }},
+        {"allow_root", passOn("allow_root")},
+        {"auto_unmount", passOn("auto_unmount")},
+        {"debug", passOn("debug")},
+    };
+}
+
+const std::vector<std::string> kWithValues = {"attr_timeout", "entry_timeout", "negative_timeout", "timeout",
+                                              "depth",        "dirty_mib",     "direct_read_mib",  "max_read",
+                                              "durable",      "monitor",       "fsname",           "subtype"};
+
+Result<> takeValue(MountOptions& o, const std::string& name, const std::string& value) {
+    if (name.ends_with("timeout")) {
+        TRY(const double seconds, timeoutOf(value));
+        if (name == "attr_timeout") o.attr_timeout = o.watched_attr_timeout = seconds;
+        else if (name == "entry_timeout") o.entry_timeout = o.watched_entry_timeout = seconds;
+        else if (name == "negative_timeout") o.negative_timeout = seconds;
+        else if (seconds < 1) return Error(Code::Invalid, "write at least 1s");
+        else o.timeout_s = seconds;
+    } else if (name == "depth") {
+        TRY(const u64 depth, parseCount(value, 1, kMostDepth));
+        o.depth = static_cast<unsigned>(depth);
+    } else if (name == "dirty_mib") {
+        TRY(o.dirty_mib, parseWhole(value, kInMib));
+    } else if (name == "direct_read_mib") {
+        TRY(o.direct_read, parseAmount(value, kInMib));
+    } else if (name == "max_read") {
+        TRY(const u64 bytes, parseBytes(value));
+        if (bytes < kLeastMaxRead || bytes > kMostMaxRead) return Error(Code::Invalid, "write at least 4K and less than 4G");
+        o.max_read = static_cast<unsigned>(bytes);
+    } else if (name == "durable") {
+        if (value != "close" && value != "fsync") return Error(Code::Invalid, "write durable=close or durable=fsync");
+        o.async_close = value == "fsync";
+    } else if (value.empty()) {
+        return Error(Code::Invalid, "a value is missing; write " + name + "=VALUE");
+    } else if (name == "monitor") {
+        o.monitor = value;
+    } else if (std::ranges::count(kLabels, name)) {
+        o.labels.push_back(name + "=" + value);
+    } else {
+        o.others.push_back(name + "=" + value);
+    }
+    return Ok{};
+}
+
+Result<> takeOption(MountOptions& o, const client::MountWord& word) {
+    const std::string& name = word.name;
+    if (std::ranges::count(kPassedOver, name) || name.starts_with("x-") || name.starts_with("X-")) return Ok{};
+    std::vector<std::string> known = client::kernelOptionNames();
+    if (std::ranges::count(known, name)) return Ok{}; // kernelFlags() reads these
+    const Switches switches = switchesOf(o);
+    if (const auto found = switches.find(name); found != switches.end()) {
+        TRY(const bool on, word.switchedOn());
+        found->second(on);
+    } else if (std::ranges::count(kWithValues, name) || std::ranges::count(kLabels, name)) {
+        TRY_OK(takeValue(o, name, word.value.value_or("")));
+    } else {
+        for (const auto& one : switches) known.push_back(one.first);
+        for (const auto* names : {&kWithValues, &kLabels, &kPassedOver}) known.insert(known.end(), names->begin(), names->end());
+        const std::string hint = didYouMean(name, known);
+        return Error(Code::Invalid,
+                     "this option is unknown" + (hint.empty() ? ";" : hint) + " `skua-fuse --help` lists the options");
+    }
+    if (name != "remount") o.fixed.push_back(name);
+    return Ok{};
+}
+
+} // namespace
 
 std::string optionHelp() {
     return "Options for -o, several with commas:\n"
@@ -38,64 +162,39 @@ std::string optionHelp() {
            "  io_uring, dev_fuse  how the kernel passes requests (default: io_uring, if it is available)\n"
            "  depth=N             requests at the same time per queue, 1 to 1024 (default: 32)\n"
            "  pin                 keeps the driver's thread on one processor\n"
-           "Options of mount(8) and fstab (defaults, noauto, _netdev, nofail, user, x-...) are accepted. All others are passed "
-           "to "
-           "libfuse.";
+           "  max_read=SIZE       the largest read request that the kernel sends, at least 4K\n"
+           "Times and sizes may have units: 500ms, 5m, 1G. Switches also take a value: local_locks=no.\n"
+           "The general options of mount(8) work: sync, dirsync, noexec, suid, dev, strictatime, nodiratime, lazytime, "
+           "nosymfollow,\n"
+           "context=, nofail, _netdev, user, x-... and their opposites. So do allow_root, auto_unmount and fsname= of libfuse.";
 }
 
 Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
-    static const std::set<std::string> ignored = {"rw",    "defaults", "auto",    "noauto", "user",     "nouser",
-                                                  "users", "owner",    "_netdev", "nofail", "relatime", "default_permissions"};
     MountOptions options;
-    for (const std::string& word : words)
-        for (const std::string& option : splitList(word)) {
-            const std::size_t equals = option.find('=');
-            const std::string name = option.substr(0, equals), value = equals == option.npos ? "" : option.substr(equals + 1);
-            char* end = nullptr;
-            const double number = std::strtod(value.c_str(), &end);
-            const bool is_number = !value.empty() && *end == 0 && number >= 0 && number < 1e9;
-            const std::set<std::string> numbers = {"depth",   "attr_timeout", "entry_timeout",  "negative_timeout",
-                                                   "timeout", "dirty_mib",    "direct_read_mib"};
-            if (numbers.contains(name) && !is_number)
-                return Error(Code::Invalid, "-o " + option + ": write a number, such as " + name + "=1");
-            if (name.empty() || ignored.contains(name) || name.starts_with("x-") || name.starts_with("comment")) continue;
-            if (name == "io_uring") options.transport = MountOptions::Transport::kIoUring;
-            else if (name == "dev_fuse") options.transport = MountOptions::Transport::kDevFuse;
-            else if (name == "depth" && number >= 1 && number <= 1024) options.depth = static_cast<unsigned>(number);
-            else if (name == "pin") options.pin = true;
-            else if (name == "attr_timeout") options.attr_timeout = options.watched_attr_timeout = number;
-            else if (name == "entry_timeout") options.entry_timeout = options.watched_entry_timeout = number;
-            else if (name == "negative_timeout") options.negative_timeout = number;
-            else if (name == "allow_other") options.allow_other = true;
-            else if (name == "ro") options.read_only = true;
-            else if (name == "remount") options.remount = true;
-            else if (name == "writeback") continue; // see operations.cc
-            else if (name == "cached") options.cached = true;
-            else if (name == "async_close" || option == "durable=fsync") options.async_close = true;
-            else if (option == "durable=close") options.async_close = false;
-            else if (name == "durable") return Error(Code::Invalid, "-o " + option + ": write durable=close or durable=fsync");
-            else if (name == "leases" || name == "noleases") options.leases = name == "leases";
-            else if (name == "acl" || name == "noacl") options.acl = name == "acl";
-            else if (name == "drop_on_kill") options.drop_on_kill = true;
-            else if (name == "soft") options.soft = true;
-            else if (name == "local_locks") options.local_locks = true;
-            else if (name == "hard") options.soft = false;
-            else if (name == "monitor" && !value.empty()) options.monitor = value;
-            else if (name == "timeout" && number >= 1) options.timeout_s = static_cast<u64>(number);
-            else if (name == "dirty_mib") options.dirty_mib = static_cast<u64>(number);
-            else if (name == "direct_read_mib") options.direct_read = static_cast<u64>(number * (1u << 20));
-            else if (numbers.contains(name)) return Error(Code::Invalid, "-o " + option + ": out of range");
-            else options.others.push_back(option);
-        }
+    for (const client::MountWord& word : client::mountWords(words))
+        if (const Result<> taken = takeOption(options, word); !taken) return word.refused(taken.error());
+    TRY(options.flags, client::kernelFlags(MS_NOSUID | MS_NODEV, words)); // as libfuse mounts by default
+    options.read_only = options.flags & MS_RDONLY;
+    if (options.flags & (MS_SYNCHRONOUS | MS_DIRSYNC)) options.async_close = false; // the stronger promise holds
     if (options.cached && options.direct_read) return Error(Code::Invalid, "-o cached and -o direct_read_mib exclude each other");
     return options;
 }
 
 std::string libfuseOptions(const MountOptions& options) {
     std::string text = "default_permissions,fsname=skua,subtype=skua";
-    if (options.allow_other) text += ",allow_other";
+    if (options.allow_other && !options.owner_only) text += ",allow_other";
     if (options.read_only) text += ",ro";
-    for (const std::string& o : options.others) text += "," + o;
+    if (!(options.flags & MS_NOSUID)) text += ",suid";
+    if (!(options.flags & MS_NODEV)) text += ",dev";
+    if (options.flags & MS_NOEXEC) text += ",noexec";
+    if (options.flags & MS_SYNCHRONOUS) text += ",sync";
+    if (options.flags & MS_DIRSYNC) text += ",dirsync";
+    if (options.flags & MS_NOATIME) text += ",noatime";
+    if (options.max_read) text += ",max_read=" + std::to_string(options.max_read);
+    for (const std::string& o : options.others) text += "," + forLibfuse(o);
+    // A kernel without SELinux refuses labels. mount(8) leaves them out there, too.
+    if (::access("/sys/fs/selinux/enforce", F_OK) == 0)
+        for (const std::string& label : options.labels) text += "," + forLibfuse(label);
     return text;
 }
 

@@ -17,19 +17,25 @@ struct MountOptions {
     bool leases = true, acl = true;
     bool remount = false; // a mount that is there gets other flags of the kernel's (remount.h)
     bool allow_other = false, read_only = false;
+    bool owner_only = false;  // allow_other=no, which also holds if root mounts
     bool cached = false;      // also new files go through the kernel's pages
     bool async_close = false; // durable=fsync
     bool drop_on_kill = false;
     bool soft = false;
     bool local_locks = false;        // between programs of this mount only, as the kernel does it
-    u64 timeout_s = 30;              // soft: how long a server may be away
+    double timeout_s = 30;           // soft: how long a server may be away
     u64 dirty_mib = 256;             // uncommitted bytes in memory
     std::optional<u64> direct_read;  // readers of files with at least so many bytes bypass the page cache
     std::string monitor;             // address for metrics (core/net/monitor.h)
     std::vector<std::string> others; // for libfuse
+    std::vector<std::string> labels; // context= and the like, for SELinux
+    unsigned long flags = 0;         // MS_NOEXEC, MS_NOATIME, ... of mount(2)
+    unsigned max_read = 0;           // bytes; 0: the kernel's limit
+    std::vector<std::string> fixed;  // names of the given options that a remount cannot change
 };
 
-// `words`: as given, each a list with commas. Options that only mount(8) and fstab know are left out.
+// `words`: as given, each a list with commas. Options that only mount(8) and fstab know are left out. Of two that
+// contradict each other the later one counts. An Error names the option.
 Result<MountOptions> parseOptions(const std::vector<std::string>& words);
 // What each of ours means, for --help.
 std::string optionHelp();

@@ -1,5 +1,5 @@
 // mount and umount: skua-fuse, detached.
-#include <algorithm>
+#include <unistd.h>
 #include <filesystem>
 #include "client/cli/all.h"
 #include "client/cli/mounts.h"
@@ -11,18 +11,27 @@ namespace skua::cli {
 
 namespace {
 
+// skua-fuse does it, because it knows the options.
+int remountHere(const std::string& point, const std::vector<std::string>& options) {
+    const auto program = findProgram("skua-fuse");
+    if (!program) return fail(program.error());
+    std::vector<const char*> words{"skua-fuse", point.c_str()};
+    for (const std::string& list : options) words.insert(words.end(), {"-o", list.c_str()});
+    words.push_back(nullptr);
+    ::execv(program->c_str(), const_cast<char* const*>(words.data()));
+    return fail(*program + " cannot be run");
+}
+
 int mountHere(const Settings& settings, const std::string& point, const std::vector<std::string>& options) {
     auto config = Config::find(settings.config);
     if (!config) return fail(config.error().detail);
     if (config->file().empty())
         return fail("no cluster is configured; start one with `skua cluster up`, or name a configuration with --config FILE");
     std::error_code ec;
-    for (const std::string& list : options) {
-        const auto words = splitList(list);
-        if (std::ranges::find(words, "remount") == words.end()) continue;
-        auto done = client::remount(absolutePoint(point), options);
-        return done ? kFine : fail(done.error().detail);
-    }
+    bool remounts = false;
+    for (const client::MountWord& word : client::mountWords(options))
+        if (const auto on = word.switchedOn(); word.name == "remount") remounts = !on || *on;
+    if (remounts) return remountHere(absolutePoint(point), options);
     auto done = mountNow(std::filesystem::absolute(config->file(), ec).string(), point, options);
     return done ? kFine : fail(done.error().detail);
 }
