@@ -1,4 +1,6 @@
 // How a mount ends: what is not committed yet is, and what cannot be is named.
+#include "fuse/leaving.h"
+
 #include <algorithm>
 #include <map>
 #include "core/base/log.h"
@@ -11,6 +13,7 @@ constexpr u64 kTogether = 64; // commits at a time, of a shard, that need nothin
 constexpr u64 kLarge = 8;     // that write to disks: each may have a span in memory, and disks that are away hold them up
 constexpr u64 kReturnWithin = 2 * kSecond; // otherwise the leases expire
 constexpr u64 kLookAtLeases = 2 * kMillisecond;
+constexpr u64 kSettleAgain = 100 * kMillisecond;
 
 std::string pathOf(Nodes& nodes, const shard::Decision& decision) {
     return std::visit(
@@ -98,6 +101,36 @@ std::string Mount::uncommitted() {
     client.metadata.leases().eachAcknowledged([&](const shard::Decision& decision) { all.add(pathOf(nodes, decision)); });
     for (const NodePtr& node : nodes.all())
         if (due(*node) && (node->failed.code == Code::Ok || !node->told)) all.add(nodes.pathOf(node));
+    return all.sentence();
+}
+
+Task<> awaitClosedFiles(Mount& mount, std::shared_ptr<Event> done) {
+    co_await mount.closes.earlier();
+    std::vector<NodePtr> waiting = mount.nodes.all();
+    std::erase_if(waiting, [](const NodePtr& node) { return !due(*node); });
+    for (const NodePtr& node : waiting) {
+        // A file counts as open until the commit of its RELEASE is over, and that commit holds the lock.
+        auto turn = node->lock.acquire();
+        co_await turn;
+        const Locked locked(node);
+        if (node->handles == 0 && node->failed.code == Code::Ok) (void)co_await mount.publishLocked(node);
+    }
+    client::Leases& leases = mount.client.metadata.leases();
+    const ShardId first{}; // with durable=fsync, settle() waits for the other shards too
+    while (leases.owes()) {
+        const auto settled = co_await leases.settle(first);
+        if (settled) break;
+        Sleep nap(mount.clock, kSettleAgain);
+        co_await nap;
+    }
+    done->set();
+    co_return Ok{};
+}
+
+std::string lostSoFar(Mount& mount) {
+    Losses all = mount.losses;
+    for (const NodePtr& node : mount.nodes.all())
+        if (due(*node) && node->failed.code != Code::Ok && !node->told) all.add(mount.nodes.pathOf(node));
     return all.sentence();
 }
 

@@ -4,6 +4,7 @@
 //
 // Goes into the background once it serves, unless -f or --ready-fd. `skua mount` calls it with --ready-fd N and
 // reads one line there: "ok transport=io_uring", or why not. As mount.fuse.skua it takes "SOURCE MOUNTPOINT".
+// Under the names umount.fuse.skua (system_mount.h) and skua-guard (guard.h), it does other jobs.
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/socket.h>
@@ -19,6 +20,7 @@
 #include <filesystem>
 #include <fstream>
 #include <thread>
+#include "client/mount_table.h"
 #include "client/process.h"
 #include "client/remount.h"
 #include "core/async/signals.h"
@@ -26,9 +28,12 @@
 #include "core/base/flags.h"
 #include "core/base/log.h"
 #include "core/base/version.h"
+#include "fuse/control.h"
+#include "fuse/guard.h"
 #include "fuse/metrics.h"
 #include "fuse/mount.h"
 #include "fuse/operations.h"
+#include "fuse/system_mount.h"
 #include "fuse/waiting.h"
 
 namespace skua::fuse {
@@ -46,8 +51,10 @@ constexpr u64 kLookEvery = kSecond;        // whether anybody is there who waits
 struct Settings {
     Common common;
     std::vector<std::string> options, places;
-    bool foreground = false, ignored = false;
-    bool background = false; // and nobody reads what we print
+    bool foreground = false;
+    HelperFlags helper;
+    std::string source = kPlainSource; // what the table of mounts shows
+    bool background = false;           // and nobody reads what we print
     i64 ready_fd = -1;
     std::string waiting_file, lost_file, clean_file;
     std::string monitor;
@@ -96,14 +103,14 @@ Result<> checkMountpoint(const std::string& point) {
         return Error(Code::NotFound, point + ": " + std::strerror(errno) + "; create it with mkdir -p " + point);
     }
     if (!S_ISDIR(st.st_mode)) return Error(Code::NotDirectory, point + " is not a directory");
+    if (const auto there = client::mountLineOf(point); there.type == client::kMountType)
+        return Error(Code::Exists, point + " is already mounted, from " + there.source + "; unmount it first");
     return Ok{};
 }
 
-// The kernel reads ahead 128 KiB, or what is said here. Never by stat() of the mount: that would ask us.
-void raiseReadAhead(const std::string& point) {
-    const auto mounted = client::mountedAt(point);
-    if (!mounted) return;
-    std::ofstream file("/sys/class/bdi/" + mounted->device + "/read_ahead_kb");
+// The kernel reads ahead 128 KiB, or what is said here.
+void raiseReadAhead(const Session& session) {
+    std::ofstream file("/sys/class/bdi/" + session.number() + "/read_ahead_kb");
     if (file) file << "1024\n";
 }
 
@@ -147,6 +154,8 @@ struct Life {
     Waiting& waiting;
     const Settings& settings;
     net::Monitor& monitor;
+    Guard& guard;
+    Control& control;
     Event told{};       // to go
     std::string lost{}; // what was not committed in the end
 };
@@ -161,6 +170,7 @@ void nameUncommitted(Life& life) {
 void sayHowItEnded(Life& life) {
     nameUncommitted(life);
     if (life.lost.empty()) leaveMark(life.settings.clean_file);
+    life.control.end(life.lost);
 }
 
 Task<> watchWaiting(Life& life) {
@@ -187,6 +197,7 @@ Task<> tellWatchers(Life& life) {
 
 Task<> awaitSignal(Life& life) {
     const int which = co_await life.signals.wait();
+    std::signal(SIGTERM, SIG_IGN); // a shutdown sends several, and none may cut the commits short
     if (which > 0) log::info("leaving signal={}", which);
     life.told.set();
     co_return Ok{};
@@ -197,6 +208,7 @@ Task<> awaitEnd(Life& life) {
     (void)co_await ended;
     life.mount.client.metadata.watches().stop(); // the kernel takes no more notices
     life.mount.session = nullptr;
+    life.control.stopListening();
     life.told.set();
     co_return Ok{};
 }
@@ -222,6 +234,7 @@ Task<> live(Life& life) {
     all.spawn(awaitSignal(life));
     all.spawn(awaitEnd(life));
     all.spawn(watchWaiting(life));
+    all.spawn(life.control.serve());
     if (!life.settings.mount.monitor.empty()) all.spawn(tellWatchers(life));
     {
         auto told = life.told.wait();
@@ -233,7 +246,12 @@ Task<> live(Life& life) {
         unmounting = std::thread([&session = life.session] { session.unmount(); });
         auto ended = life.session.ended().wait(life.ring, kUsersGrace);
         const bool gone = co_await ended;
-        if (!gone) life.mount.tellWhoIsLeft();
+        if (!gone) {
+            life.mount.tellWhoIsLeft();
+            life.guard.abortConnection(); // programs get errors from now on, so the next commit is the last
+            auto aborted = life.session.ended().wait(life.ring, kUsersGrace);
+            (void)co_await aborted;
+        }
     }
     bool finished = co_await commitWithin(life, kCommitGrace);
     if (finished && life.session.ended().isSet()) {
@@ -251,11 +269,12 @@ Task<> live(Life& life) {
     if (finished) {
         if (unmounting.joinable()) unmounting.join();
         life.signals.dismiss();
-        (void)co_await all.all();
         sayHowItEnded(life);
+        (void)co_await all.all();
         co_return Ok{};
     }
-    // Somebody still uses it, or waits for a server: the kernel ends the connection with this process.
+    // A request still waits for a server.
+    life.guard.abortConnection();
     sayHowItEnded(life);
     log::warn("left unanswered={} {}", life.session.handled(), life.lost);
     std::fflush(nullptr);
@@ -294,6 +313,8 @@ int serve(Settings& settings) {
     fuse_opt_add_arg(&args, "skua-fuse");
     fuse_opt_add_arg(&args, "-o");
     fuse_opt_add_arg(&args, words.c_str());
+    fuse_opt_add_arg(&args, "-o");
+    fuse_opt_add_arg(&args, sourceOption(settings.source).c_str());
     SessionOptions how;
     how.io_uring = wanted.transport != MountOptions::Transport::kDevFuse;
     how.depth = wanted.depth;
@@ -315,14 +336,16 @@ int serve(Settings& settings) {
         const auto mounted = client::mountedAt(point);
         return mounted ? mounted->flags : 0;
     };
-    raiseReadAhead(settings.mountpoint);
+    raiseReadAhead(**session);
+    Guard guard((*session)->number());
+    Control control(ring, mount, **session);
     if (settings.background) leaveCallersOutput();
     log::info("mounted at={} transport={} version={}", settings.mountpoint, (*session)->transport(), kRelease);
     tell(settings, std::string("ok transport=") + (*session)->transport());
     mount.startBackground();
     (*process)->client().services.setWaiting([&waiting](const std::string& missing) { waiting.disks(missing); });
     (*process)->client().metadata.caller().setWaiting([&waiting](GroupId group, bool waits) { waiting.group(group, waits); });
-    Life life{ring, **session, mount, signals, waiting, settings, monitor};
+    Life life{ring, **session, mount, signals, waiting, settings, monitor, guard, control};
     (void)(*process)->run(live(life));
     log::info("unmounted at={} {}", settings.mountpoint, (*session)->asked());
     return life.lost.empty() ? 0 : 1;
@@ -364,7 +387,11 @@ bool intoBackground(Settings& settings, int& result) {
 int main(int argc, char** argv) {
     using namespace skua;
     using namespace skua::fuse;
-    ::umask(077); // its log and notes; modes of files in the mount come with each request
+    const std::string name = argc > 0 ? std::filesystem::path(argv[0]).filename().string() : "";
+    if (name == Guard::kName) return Guard::run();
+    if (name.starts_with("umount.")) return unmountHelper(argc, argv);
+    const bool by_mount = name.starts_with("mount."); // mount(8) calls it mount.fuse.skua
+    ::umask(077);                                     // its log and notes; modes of files in the mount come with each request
     Settings settings;
     Flags flags("skua-fuse", "Mounts a SkuaFS cluster. `skua mount` does this with fewer options.");
     flags.option("--config", settings.common.config, "Configuration file of the cluster (default: searched as by skua)");
@@ -373,29 +400,26 @@ int main(int argc, char** argv) {
     flags.option("--log-level", settings.common.log_level, "How much to log: debug, info, warn or error");
     flags.repeated("-o", settings.options, "Mount options, such as ro,attr_timeout=5; see below");
     flags.option("--monitor", settings.monitor, net::kMonitorHelp);
-    flags.flag("-f", settings.foreground, "Stay in the foreground");
+    flags.flag("-f", settings.foreground, "Stay in the foreground; for mount(8): check everything, but do not mount");
     flags.option("--ready-fd", settings.ready_fd,
                  "Write a line to this descriptor when the mount works, and stay in the foreground");
     flags.option("--waiting-file", settings.waiting_file,
                  "This file exists while programs wait for servers: since when (Unix time), and for which");
     flags.option("--lost-file", settings.lost_file, "This file is written at the end if changes were lost: which");
     flags.option("--clean-file", settings.clean_file, "This file is written at the end if no change was lost");
-    flags.flag("-s", settings.ignored, "For mount(8): ignored");
-    flags.flag("-n", settings.ignored, "For mount(8): ignored");
-    flags.flag("-v", settings.ignored, "For mount(8): ignored");
+    flags.flag("-s", settings.helper.sloppy, "For mount(8): skip options that are not understood, with a warning");
+    settings.helper.addTo(flags);
     flags.positional("MOUNTPOINT", settings.places, "Mount point; mount(8) writes SOURCE MOUNTPOINT");
     flags.note(optionHelp());
     flags.example("skua-fuse --config skua.conf ~/skua");
     flags.parse(argc, argv);
-    // To mount(8), who calls us mount.fuse.skua, -f is --fake: everything but the mount itself.
-    if (settings.foreground && std::filesystem::path(argv[0]).filename().string().starts_with("mount.")) return 0;
+    const bool fake = by_mount && settings.foreground; // to mount(8), -f is --fake
     if (settings.places.empty() || settings.places.size() > 2) {
         std::fprintf(stderr, "skua-fuse: name one mount point\n");
         return 2;
     }
-    // mount(8) names a configuration file, or just "skua".
-    if (settings.places.size() == 2 && settings.common.config.empty() && access(settings.places[0].c_str(), R_OK) == 0)
-        settings.common.config = settings.places[0];
+    if (auto entered = settings.helper.enterNamespace(); !entered) return skua::fuse::fail(settings, entered.error());
+    if (settings.helper.sloppy) settings.options = understoodOptions(settings.options);
     auto parsed = parseOptions(settings.options);
     if (!parsed) return skua::fuse::fail(settings, parsed.error());
     settings.mount = std::move(*parsed);
@@ -403,32 +427,38 @@ int main(int argc, char** argv) {
     for (std::string* file : {&settings.waiting_file, &settings.lost_file, &settings.clean_file, &settings.common.log_file})
         if (!file->empty()) *file = std::filesystem::absolute(*file).string();
     if (geteuid() == 0) settings.mount.allow_other = true;
-    std::error_code ec;
-    settings.mountpoint = std::filesystem::absolute(settings.places.back(), ec).lexically_normal().string();
-    while (settings.mountpoint.size() > 1 && settings.mountpoint.back() == '/') settings.mountpoint.pop_back();
-    // One that is found from this folder is found again from another.
-    if (auto found = Config::find(settings.common.config); found) settings.common.config = found->file();
-    if (!settings.common.config.empty()) settings.common.config = std::filesystem::absolute(settings.common.config, ec).string();
-
-    // As the kernel will name it. The last part is not looked at: a dead driver's mount may be there.
-    const std::filesystem::path point = settings.mountpoint;
-    if (auto above = std::filesystem::canonical(point.parent_path(), ec); !ec && point.has_filename()) {
-        settings.mountpoint = (above / point.filename()).string();
-        if (std::filesystem::is_symlink(std::filesystem::symlink_status(settings.mountpoint, ec)))
-            if (auto real = std::filesystem::canonical(settings.mountpoint, ec); !ec) settings.mountpoint = real.string();
-    }
+    settings.mountpoint = kernelPathOf(settings.places.back());
 
     if (settings.mount.remount) {
         if (settings.places.size() == 1) // mount(8) names a source too, and repeats the options of fstab
             for (const std::string& name : settings.mount.fixed)
                 std::fprintf(stderr, "skua-fuse: a remount does not change %s; unmount first to change it\n", name.c_str());
+        if (fake) return 0;
         auto done = client::remount(settings.mountpoint, settings.options);
         return done ? 0 : skua::fuse::fail(settings, done.error());
     }
+    if (settings.places.size() == 2 && settings.common.config.empty()) {
+        auto config = configOfSource(settings.places[0]);
+        if (!config) return skua::fuse::fail(settings, config.error());
+        settings.common.config = *config;
+    }
+    settings.source = shownSource(settings.places.size() == 2 ? settings.places[0] : kPlainSource, settings.options);
+    // One that is found from this folder is found again from another.
+    std::error_code ec;
+    if (auto found = Config::find(settings.common.config); found) settings.common.config = found->file();
+    if (!settings.common.config.empty()) settings.common.config = std::filesystem::absolute(settings.common.config, ec).string();
+
     int result = 0;
+    if (by_mount && alreadyMounted(settings.source, settings.mountpoint)) return 0;
     if (auto usable = checkMountpoint(settings.mountpoint); !usable) return skua::fuse::fail(settings, usable.error());
+    if (fake) return 0;
+    if (!settings.helper.no_table) announceMount(settings.source, settings.mountpoint, settings.options, by_mount);
     if (settings.ready_fd >= 0) fcntl(static_cast<int>(settings.ready_fd), F_SETFD, FD_CLOEXEC);
-    else if (!settings.foreground && !intoBackground(settings, result)) return result;
+    else if (!settings.foreground && !intoBackground(settings, result)) {
+        if (result == 0 && settings.helper.verbose)
+            std::printf("%s is mounted on %s\n", settings.source.c_str(), settings.mountpoint.c_str());
+        return result;
+    }
     // Before there are threads, so that all have it; Signals takes them from here.
     sigset_t stops;
     sigemptyset(&stops);

@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include "client/remount.h"
 #include "core/base/log.h"
 
 namespace skua::fuse {
@@ -63,6 +64,7 @@ Result<> Session::mount(fuse_args& args, const fuse_lowlevel_ops& ops) {
                                        " could not be mounted (see above); in a container: "
                                        "docker run --device /dev/fuse --cap-add SYS_ADMIN");
     }
+    if (const auto mounted = client::mountedAt(mountpoint_)) number_ = mounted->device;
     device_ = fcntl(fuse_session_fd(se_), F_DUPFD_CLOEXEC, 3);
     if (device_ < 0) return systemError("dup of /dev/fuse");
     fcntl(device_, F_SETFL, O_NONBLOCK);
@@ -104,7 +106,15 @@ void Session::expireName(u64 dir, const std::string& name) const {
     (void)!::writev(device_, parts, 2); // refused: it does not know the name
 }
 
+bool Session::connected() const {
+    pollfd state{device_, 0, 0};
+    return ::poll(&state, 1, 0) <= 0;
+}
+
 void Session::unmount() {
+    // The mount may be gone from here, and live on in another mount namespace.
+    const auto there = client::mountedAt(mountpoint_);
+    if (!number_.empty() && (!there || there->device != number_)) return;
     fuse_session_unmount(se_);
     // libfuse takes a connection that was aborted for one that was unmounted, and leaves a dead mount.
     struct stat st;

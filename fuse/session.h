@@ -48,6 +48,10 @@ public:
     bool directIo() const { return directIo_; } // files that are open so can be mapped too
     const char* transport() const { return overIoUring_ ? "io_uring" : "dev_fuse"; }
 
+    // The device number of the file system, "0:52"; empty without /proc.
+    const std::string& number() const { return number_; }
+    // False as soon as the kernel has hung up, even before ended() is set.
+    bool connected() const;
     // Set when the kernel has hung up: no request comes any more.
     Event& ended() { return ended_; }
     // Set when it has, and every request was answered.
@@ -66,7 +70,7 @@ public:
     void expireName(u64 dir, const std::string& name) const;
     bool expiresNames() const { return expiresNames_; }
     // Takes the mount point away at once; `ended` comes when its last user has gone. On a thread that does
-    // not serve: the kernel may send requests (dirty pages) and wait for them.
+    // not serve: the kernel may send requests (dirty pages) and wait for them. Another mount that has taken its place stays.
     void unmount();
 
 private:
@@ -84,6 +88,7 @@ private:
     Ring& ring_;
     void* const user_;
     const std::string mountpoint_;
+    std::string number_;
     const SessionOptions options_;
     fuse_session* se_ = nullptr;
     int device_ = -1; // ours, so that libfuse closing its own at unmount() changes nothing

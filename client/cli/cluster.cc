@@ -9,12 +9,14 @@
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
+#include <set>
 #include <thread>
 #include "client/cli/all.h"
 #include "client/cli/cluster_disks.h"
 #include "client/cli/cluster_folder.h"
 #include "client/cli/cluster_options.h"
 #include "client/cli/mounts.h"
+#include "client/driver_link.h"
 #include "core/base/config.h"
 
 namespace skua::cli {
@@ -157,29 +159,47 @@ int clusterDown(const Settings&, const std::string& dir, bool force) {
     if (!cluster) return fail(cluster.error().detail);
     if (auto locked = cluster->lock(); !locked) return fail(locked.error().detail);
     int code = kFine;
+    std::string said; // printed at the end, because a closed pipe ends this program
     for (const auto& m : mountsOf(*cluster)) {
         if (!mountedType(m.point).starts_with("fuse.skua")) continue; // its driver is told to go below, if there is one
+        // Another cluster may be mounted there by now.
+        if (const auto driver = client::DriverLink::toMount(m.point); driver && cluster->pidOf(m.name) != driver->pid()) continue;
         ::setenv("SKUA_CONFIG", cluster->configPath().c_str(), 1);
         const auto gone = unmountNow(m.point, force);
         if (gone.code() == Code::Io) code = fail(gone.error().detail); // nothing brings that back: the rest goes down
-        else if (!gone && !force) return fail(gone.error().detail);
+        else if (gone || (gone.code() == Code::Unavailable && mountedType(m.point).empty()))
+            said += "Unmounted " + m.point + ".\n";
+        else if (!force) return fail(gone.error().detail);
     }
+    std::set<std::string> outliving;
+    for (const auto& m : mountsOf(*cluster))
+        if (!cluster->gone(m.name)) outliving.insert(m.name);
     // Those who write first, those who answer them last.
+    std::size_t servers = 0;
     for (const char* kind : {"mount", "blocks-", "shard-", "cdc-", "registry-"}) {
         std::vector<std::string> some;
         for (const auto& name : cluster->names())
             if (name.starts_with(kind) && !cluster->gone(name)) some.push_back(name);
         for (const auto& name : some) (void)cluster->signal(name, SIGTERM);
-        const bool commits = !force && std::string_view(kind) == "mount";
-        if (waitEnded(*cluster, some, commits ? 90 : 10)) continue;
+        const bool drivers = std::string_view(kind) == "mount";
+        if (!drivers) servers += some.size();
+        if (waitEnded(*cluster, some, drivers && !force ? 90 : 10)) continue;
         for (const auto& name : some) (void)cluster->signal(name, SIGKILL);
         if (!waitEnded(*cluster, some, 10))
-            return fail("some processes do not end; `skua cluster status --dir " + dir + "` names them");
+            code = fail("some processes do not end; `skua cluster status --dir " + dir + "` names them");
     }
-    for (const auto& name : cluster->names()) {
-        if (!name.starts_with("mount")) cluster->forget(name);
-        else if (auto gone = forgetMount(*cluster, name); !gone) code = fail(gone.error().detail);
+    for (const auto& m : mountsOf(*cluster)) {
+        if (!cluster->gone(m.name)) continue;
+        if (auto gone = forgetMount(*cluster, m.name); !gone) code = fail(gone.error().detail);
+        else if (outliving.contains(m.name))
+            said +=
+                "Stopped the driver of " + m.point +
+                ", which has committed all changes. Copies of the mount, such as in another mount namespace, no longer work.\n";
     }
+    for (const auto& name : cluster->names())
+        if (cluster->gone(name)) cluster->forget(name);
+    print(said +
+          (servers ? fmt::format("Stopped {} server{}.\n", servers, servers == 1 ? "" : "s") : "No server was running.\n"));
     return code;
 }
 

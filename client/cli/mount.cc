@@ -56,6 +56,11 @@ void addMount(Commands& all) {
     Flags& umount = all.add("umount", "Unmounts the file system after all changes are stored", "skua umount ~/skua", [&all, u] {
         if (!all.settings.config.empty()) ::setenv("SKUA_CONFIG", all.settings.config.c_str(), 1);
         auto done = unmountNow(u->point, u->force);
+        if (done && *done == client::Unmounted::kUnconfirmed)
+            (void)fail(u->point + " is unmounted, but its driver could not be asked whether all changes are committed");
+        if (done && *done == client::Unmounted::kStillServes)
+            print(u->point +
+                  " is unmounted and its closed files are committed; the driver runs on for open files or a copy of the mount\n");
         return done ? kFine : fail(done.error().detail);
     });
     umount.positional("DIR", u->point, "The mount point");

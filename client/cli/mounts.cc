@@ -3,10 +3,8 @@
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <poll.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cerrno>
@@ -16,6 +14,8 @@
 #include <fstream>
 #include <sstream>
 #include "client/cli/command.h"
+#include "client/driver_link.h"
+#include "client/mount_table.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
 
@@ -28,41 +28,6 @@ namespace {
 constexpr int kReadyMs = 60'000; // until the driver serves
 constexpr std::size_t kShownUsers = 5;
 constexpr u64 kEndMs = 90'000; // until it has committed what it has, and ended
-
-// "\040" in the kernel's table is a space.
-std::string plain(const std::string& text) {
-    std::string out;
-    for (std::size_t i = 0; i < text.size(); i++) {
-        if (text[i] == '\\' && i + 3 < text.size()) {
-            out += static_cast<char>(std::strtol(text.substr(i + 1, 3).c_str(), nullptr, 8));
-            i += 3;
-        } else {
-            out += text[i];
-        }
-    }
-    return out;
-}
-
-int runQuietly(const std::vector<std::string>& command) {
-    const pid_t pid = fork();
-    if (pid == 0) {
-        const int null = ::open("/dev/null", O_RDWR);
-        for (int fd : {0, 1, 2}) dup2(null, fd);
-        std::vector<char*> argv;
-        for (const auto& word : command) argv.push_back(const_cast<char*>(word.c_str()));
-        argv.push_back(nullptr);
-        execvp(argv[0], argv.data());
-        _exit(127);
-    }
-    int status = 0;
-    waitpid(pid, &status, 0);
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
-}
-
-bool takeAway(const std::string& point, bool lazily) {
-    if (geteuid() == 0) return umount2(point.c_str(), lazily ? MNT_DETACH : 0) == 0;
-    return runQuietly({"fusermount3", lazily ? "-uz" : "-u", "--", point}) == 0;
-}
 
 std::string firstLine(const std::string& path) {
     const std::string text = readWhole(path);
@@ -79,7 +44,7 @@ Result<> usable(const std::string& point, bool ended) {
     struct statfs fs_now;
     const auto gone = [](int r) { return r != 0 && hungUp(errno); };
     const bool dead = gone(stat(point.c_str(), &st)) || (ended && gone(::statfs(point.c_str(), &fs_now)));
-    if (dead && mountedType(point).starts_with("fuse.skua") && !takeAway(point, true))
+    if (dead && mountedType(point).starts_with("fuse.skua") && !client::detachMount(point, {.lazy = true}))
         return Error(Code::Exists, fmt::format("the driver of the mount {} has died; `skua umount --force {}` removes the mount",
                                                point, shellQuoted(point)));
     if (stat(point.c_str(), &st) != 0)
@@ -114,6 +79,27 @@ std::string await(int fd) {
     return line;
 }
 
+// A driver outlives its mount while it serves a copy in another mount namespace, a bind mount, or files that were open at a
+// lazy unmount. Its directory is free for another mount then.
+bool servesElsewhere(const LocalCluster& keeper, const MountPoint& mount) {
+    const auto pid = keeper.running(mount.name);
+    if (!pid) return false;
+    if (const auto here = client::DriverLink::toMount(mount.point); here && here->pid() == *pid) return false;
+    auto link = client::DriverLink::toProcess(*pid);
+    return link && link->awaitCommits(kEndMs).state == client::DriverState::kServes;
+}
+
+Error inUse(const std::string& point) {
+    std::string who;
+    const auto users = usersOf(point);
+    for (std::size_t i = 0; i < users.size() && i < kShownUsers; i++) who += (who.empty() ? "" : ", ") + users[i];
+    if (users.size() > kShownUsers) who += " and " + std::to_string(users.size() - kShownUsers) + " more";
+    return Error(
+        Code::Busy,
+        fmt::format("{} is in use{}; close these programs, or use `skua umount --force {}`, which leaves their files open", point,
+                    who.empty() ? "" : " by " + who, shellQuoted(point)));
+}
+
 } // namespace
 
 std::string absolutePoint(const std::string& point) {
@@ -124,13 +110,7 @@ std::string absolutePoint(const std::string& point) {
     return ec ? text : (parent / fs::path(text).filename()).string();
 }
 
-std::string mountedType(const std::string& point) {
-    std::ifstream in("/proc/self/mounts");
-    std::string device, at, type, rest, found;
-    while (in >> device >> at >> type && std::getline(in, rest))
-        if (plain(at) == point) found = type;
-    return found;
-}
+std::string mountedType(const std::string& point) { return client::mountLineOf(point).type; }
 
 std::vector<std::string> usersOf(const std::string& point) {
     std::vector<std::string> found;
@@ -189,6 +169,8 @@ Result<> mountNow(const std::string& config, const std::string& wanted, const st
     TRY_OK(keeper.makeOwnFolders());
     std::string name = "mount";
     std::vector<MountPoint> known = mountsOf(keeper);
+    for (MountPoint& m : known)
+        if (m.point == point && servesElsewhere(keeper, m)) m.point.clear();
     auto taken = [&](const std::string& n) {
         return std::ranges::any_of(known, [&](const MountPoint& m) {
             return m.name == n && m.point != point && (!keeper.gone(m.name) || mountedType(m.point).starts_with("fuse.skua"));
@@ -255,43 +237,51 @@ Result<> mountNow(const std::string& config, const std::string& wanted, const st
     return durable::writeFile(keeper.path("run/" + name + ".transport"), line + "\n");
 }
 
-Result<> unmountNow(const std::string& wanted, bool lazily) {
+Result<client::Unmounted> unmountNow(const std::string& wanted, bool lazily) {
     const std::string point = absolutePoint(wanted);
     const std::string type = mountedType(point);
     std::vector<LocalCluster> keepers{LocalCluster(homeFolder() + "/.local/state/skua"), LocalCluster(defaultClusterFolder())};
     if (auto config = Config::find(""); config && !config->file().empty())
         keepers.push_back(keeperOf(fs::absolute(config->file()).string()));
     // The driver's own command says which cluster it is of.
+    auto driver = client::DriverLink::toMount(point);
     LocalCluster* keeper = nullptr;
     std::string name;
     for (auto& k : keepers)
         for (const auto& m : mountsOf(k))
-            if (m.point == point) {
+            if (m.point == point && (!driver || k.pidOf(m.name) == driver->pid())) {
                 keeper = &k;
                 name = m.name;
             }
     if (type.empty() && !keeper) return Error(Code::Invalid, point + " is not a mount point");
     if (!type.empty() && !type.starts_with("fuse.skua"))
         return Error(Code::Invalid, fmt::format("{} is not a SkuaFS mount, but has type {}", point, type));
-    // Without a type it was taken away by somebody else, and its driver may still commit.
-    if (!type.empty() && !takeAway(point, lazily)) {
-        std::string who;
-        const auto users = usersOf(point);
-        for (std::size_t i = 0; i < users.size() && i < kShownUsers; i++) who += (who.empty() ? "" : ", ") + users[i];
-        if (users.size() > kShownUsers) who += " and " + std::to_string(users.size() - kShownUsers) + " more";
-        Error e(Code::Busy);
-        e.detail =
-            fmt::format("{} is in use{}; close these programs, or use `skua umount --force {}`, which leaves their files open",
-                        point, who.empty() ? "" : " by " + who, shellQuoted(point));
-        return e;
+    if (!keeper) { // /etc/fstab or another user has mounted it
+        auto done = client::unmountCommitted(point, {.lazy = lazily});
+        if (done.code() == Code::Busy) return inUse(point);
+        return done;
     }
-    if (!keeper) return Ok{};
-    if (!keeper->waitGone(name, lazily ? 10'000 : kEndMs))
+    // Without a type it was taken away by somebody else, and its driver may still commit.
+    if (!type.empty()) {
+        const auto detached = client::detachMount(point, {.lazy = lazily});
+        if (!detached) return detached.code() == Code::Busy ? inUse(point) : detached.error();
+    }
+    u64 wait_ms = lazily ? 10'000 : kEndMs;
+    if (driver && !lazily) {
+        const client::DriverAnswer answer = driver->awaitCommits(kEndMs);
+        if (answer.state == client::DriverState::kServes) {
+            if (answer.uncommitted.empty()) return client::Unmounted::kStillServes;
+            return Error(Code::Io, point + " is unmounted, but " + answer.uncommitted);
+        }
+        if (answer.state == client::DriverState::kCommits) wait_ms = 0;
+    }
+    if (!keeper->waitGone(name, wait_ms))
         return Error(
-            Code::Busy,
+            Code::Unavailable,
             fmt::format("{} is unmounted, but its driver still stores changes or serves open files (pid {}); its log is {}",
                         point, keeper->pidOf(name).value_or(0), keeper->logPath(name)));
-    return forgetMount(*keeper, name);
+    TRY_OK(forgetMount(*keeper, name));
+    return client::Unmounted::kEnded;
 }
 
 Result<> forgetMount(const LocalCluster& keeper, const std::string& name) {

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 #include "client/cli/local_cluster.h"
+#include "client/unmount.h"
 
 namespace skua::cli {
 
@@ -35,9 +36,9 @@ std::vector<MountPoint> mountsOf(const LocalCluster& keeper);
 // Ok also if it is mounted already. One that was taken away and still commits is waited for; what it or a killed one did not
 // commit is told on stderr. The Error says what to do.
 Result<> mountNow(const std::string& config, const std::string& point, const std::vector<std::string>& options);
-// Waits until the driver has ended, so that everything written is committed. Busy: names who uses it. Io: it is gone, and
-// names what was not committed.
-Result<> unmountNow(const std::string& point, bool lazily);
+// Waits until the driver has ended, or has committed all closed files if a copy of the mount keeps it running. The errors are
+// those of client::unmountCommitted(); Busy names the programs.
+Result<client::Unmounted> unmountNow(const std::string& point, bool lazily);
 // Of one whose driver has ended: nothing is kept of it. Io as above, also where the driver could not say (it was killed).
 Result<> forgetMount(const LocalCluster& keeper, const std::string& name);
 
