@@ -145,11 +145,16 @@ deps-quick:
 
 # --- installing, by the scripts in tools/package; to be used at once, outside of this folder, too ---------------------------
 INSTALLED := $(DESTDIR)$(PREFIX)
+# mount(8) and umount(8) find their helpers only in /sbin. SYSTEM=1 links them there; a private PREFIX does not get that by default.
+SYSTEM ?= $(filter /usr /usr/local,$(PREFIX))
 install: all
 	tools/package/install.sh $(O) $(INSTALLED)
+	$(if $(SYSTEM),tools/package/system.sh add $(PREFIX) $(DESTDIR))
 uninstall:
+	tools/package/system.sh remove $(PREFIX) $(DESTDIR)
+	rm -f $(INSTALLED)/sbin/mount.fuse.skua $(INSTALLED)/sbin/umount.fuse.skua $(addprefix $(INSTALLED)/lib/systemd/system/,umount-skua.service multi-user.target.wants/umount-skua.service)
 	rm -f $(INSTALLED)/bin/skua $(INSTALLED)/share/man/man1/skua.1 $(INSTALLED)/share/man/man1/skua-*.1 $(INSTALLED)/share/man/man8/skua-*.8 $(INSTALLED)/share/bash-completion/completions/skua
-	rm -rf $(INSTALLED)/libexec/skua $(INSTALLED)/share/doc/skua
+	rm -rf $(INSTALLED)/libexec/skua $(INSTALLED)/share/doc/skua $(INSTALLED)/share/skua
 deb: all
 	@tools/package/deb.sh $(O) $(VERSION) build
 

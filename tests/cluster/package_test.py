@@ -42,12 +42,19 @@ def it_installs_with_nothing_but_what_it_depends_on():
 
 
 @promise
+def it_has_the_alert_rules_and_the_dashboard():
+    m = installed()
+    for name in ("alerts.yml", "dashboard.json"):
+        assert m.sh(f"cat /usr/share/skua/monitoring/{name}") == open(f"{ROOT}/tools/monitoring/{name}").read(), name
+
+
+@promise
 def its_units_are_valid():
     m = installed()
     if not shutil.which("systemd-analyze"):
         raise Skip("systemd-analyze is missing")
-    units = m.sh("cd /usr/lib/systemd/system; ls skua*").split()
-    assert len(units) == 5, units
+    units = m.sh("cd /usr/lib/systemd/system; ls *skua*").split()
+    assert len(units) == 6, units
     # The base system has none of systemd's own units, so ours are looked at beside this machine's.
     run("mount", "--bind", f"{m.root}/usr/libexec/skua", "/mnt")
     with tempfile.TemporaryDirectory(prefix="skua-test-") as here:
@@ -103,6 +110,8 @@ def what_make_install_has_put_elsewhere_works_by_itself():
     m = installed()
     m.sh("apt-get remove -y skua")
     run(f"{ROOT}/tools/package/install.sh", BUILD, f"{m.root}/opt/skua")
+    run(f"{ROOT}/tools/package/system.sh", "add", "/opt/skua", m.root)
+    m.sh("/sbin/mount.fuse.skua --version; /sbin/umount.fuse.skua --help; ls /opt/skua/share/skua/monitoring/alerts.yml")
     m.sh("""PATH=/opt/skua/bin:$PATH
             skua cluster up --disks 3 --shards 2
             echo hello | skua put /greeting

@@ -1,9 +1,9 @@
 #!/usr/bin/env python3
 """The package's services under a real systemd, which systemd-nspawn boots in a container. As root."""
-import os, re, shutil, signal, subprocess, sys, tempfile
+import contextlib, functools, os, re, shutil, signal, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import BUILD, ROOT, Skip, main, promise, run, wait_for
+from harness import BUILD, ROOT, Skip, can_mount, main, promise, require_mount, run, wait_for
 from minimal_debian import base_system
 
 OWN = "systemd,systemd-sysv,dbus"
@@ -44,7 +44,7 @@ class Booted:
     def boot(self):
         # nspawn allows no io_uring by itself, as some container engines.
         self.process = subprocess.Popen(["systemd-nspawn", "--quiet", "-D", f"{self.scratch}/root", "--boot", "--register=no", "--keep-unit",
-                                         "--private-network", "--console=pipe",
+                                         "--private-network", "--console=pipe", *(["--bind=/dev/fuse"] if can_mount() else []),
                                          "--system-call-filter=io_uring_setup io_uring_enter io_uring_register"],
                                         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
         wait_for(lambda: self.sh("systemctl is-system-running", check=False).strip() in ("running", "degraded"), 60, "a booted system")
@@ -73,20 +73,54 @@ def reads(machine):
     return machine.sh("timeout 20 skua cat /file", check=False) == "kept\n"
 
 
+cleanup = contextlib.ExitStack()
+
+
+@functools.cache
+def with_cluster():
+    machine = cleanup.enter_context(Booted())
+    machine.sh("skua setup --address 127.0.0.1 --metadata 127.0.0.1 --yes /data/disk0 /data/disk1")
+    machine.sh("echo kept | skua put /file")
+    return machine
+
+
+def restart(machine):
+    machine.halt()
+    machine.boot()
+    wait_for(lambda: reads(machine), 60, "the cluster after a restart of the machine")
+
+
+@promise
+def a_shutdown_commits_what_mounts_have_before_it_stops_the_servers():
+    require_mount()
+    machine = with_cluster()
+    machine.sh("""mkdir /mnt/fstab /mnt/skua /mnt/lazy
+                  echo '/etc/skua/skua.conf /mnt/fstab fuse.skua defaults,_netdev,durable=fsync 0 0' >> /etc/fstab
+                  systemctl daemon-reload; mount /mnt/fstab
+                  for name in skua lazy; do skua mount /mnt/$name -o durable=fsync; done""")
+    # These files stay open, and so uncommitted, until the shutdown ends their drivers.
+    for name in ("fstab", "skua", "lazy"):
+        machine.sh(f"perl -e 'open F, q(>), q(/mnt/{name}/{name}); syswrite F, q(written); open M, q(>), q(/run/{name}); sleep' > /dev/null 2>&1 &")
+        wait_for(lambda name=name: machine.sh(f"ls /run/{name}", check=False), 30, "the write")
+    machine.sh("umount -l /mnt/lazy")
+    restart(machine)
+    assert machine.sh("skua cat /fstab /skua /lazy", check=False) == "written" * 3
+    assert machine.sh("systemctl start mnt-fstab.mount; cat /mnt/fstab/lazy") == "written"
+
+
 @promise
 def servers_start_at_boot_and_again_after_a_crash():
-    with Booted() as machine:
-        machine.sh("skua setup --address 127.0.0.1 --metadata 127.0.0.1 --yes /data/disk0 /data/disk1")
-        machine.sh("echo kept | skua put /file")
-        for service in ("skua-shard", "skua-blocks"):
-            machine.sh(f"kill -9 $(systemctl show -P MainPID {service})")
-            wait_for(lambda: reads(machine), 30, f"{service}, started again,")
-        machine.halt()
-        machine.boot()
-        wait_for(lambda: reads(machine), 60, "the cluster after a restart of the machine")
-        machine.sh("systemctl stop skua.target")
-        running = "systemctl list-units --state=active --plain --no-legend 'skua-*'"
-        assert machine.sh(running) == "", machine.sh(running)
+    machine = with_cluster()
+    for service in ("skua-shard", "skua-blocks"):
+        machine.sh(f"kill -9 $(systemctl show -P MainPID {service})")
+        wait_for(lambda: reads(machine), 30, f"{service}, started again,")
+    restart(machine)
+    machine.sh("systemctl stop skua.target")
+    running = "systemctl list-units --state=active --plain --no-legend 'skua-*'"
+    assert machine.sh(running) == "", machine.sh(running)
 
 
-main()
+try:
+    main()
+finally:
+    cleanup.close()

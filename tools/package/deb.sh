@@ -15,11 +15,9 @@ umask 022
 "$parts/install.sh" "$build" "$root/usr"
 strip --strip-unneeded --remove-section=.comment "$root/usr/bin/skua" "$root"/usr/libexec/skua/*
 gzip -9n "$root"/usr/share/man/man?/*
-ln -s skua-fuse.8.gz "$root/usr/share/man/man8/mount.fuse.skua.8.gz"
+for helper in mount umount; do ln -s skua-fuse.8.gz "$root/usr/share/man/man8/$helper.fuse.skua.8.gz"; done
 
-# mount(8) and /etc/fstab call /sbin/mount.fuse.skua; on Debian 12 /sbin is /usr/sbin.
-install -d "$root/usr/sbin" "$root/usr/lib/systemd/system" "$root/etc/skua" "$root/var/lib/skua" "$root/DEBIAN"
-ln -s ../libexec/skua/skua-fuse "$root/usr/sbin/mount.fuse.skua"
+install -d "$root/etc/skua" "$root/var/lib/skua" "$root/DEBIAN"
 install -m 644 "$parts"/*.service "$parts"/*.target "$root/usr/lib/systemd/system/"
 
 doc=$root/usr/share/doc/skua

@@ -1,6 +1,6 @@
 #!/bin/sh
 # install.sh BUILD PREFIX: puts what `make` has built below PREFIX: skua into bin, the daemons into libexec/skua, where skua
-# finds them; man pages and completion are made from the commands' own words.
+# finds them; man pages and completion are made from the commands' own words. Nothing is written outside of PREFIX; system.sh does that.
 set -eu
 build=$1 to=$2
 here=$(cd "$(dirname "$0")/../.." && pwd)
@@ -9,12 +9,17 @@ made=$(mktemp -d)
 trap 'rm -rf "$made"' EXIT
 
 install -d "$to/bin" "$to/libexec/skua" "$to/share/man/man1" "$to/share/man/man8" \
-    "$to/share/bash-completion/completions" "$to/share/doc/skua"
+    "$to/share/bash-completion/completions" "$to/share/doc/skua" "$to/share/skua/monitoring" \
+    "$to/sbin" "$to/lib/systemd/system/multi-user.target.wants"
 install -m 755 "$build/skua" "$to/bin/"
 for program in $daemons; do
     install -m 755 "$build/$program" "$to/libexec/skua/"
     "$build/$program" --man-page > "$made/$program.8"
 done
+for helper in mount umount; do ln -sf ../libexec/skua/skua-fuse "$to/sbin/$helper.fuse.skua"; done
+install -m 644 "$here/tools/package/umount-skua.service" "$to/lib/systemd/system/"
+ln -sf ../umount-skua.service "$to/lib/systemd/system/multi-user.target.wants/"
+install -m 644 "$here"/tools/monitoring/* "$to/share/skua/monitoring/"
 "$build/skua" internal man "$made"
 "$build/skua" internal completion > "$made/completion"
 install -m 644 "$made"/*.1 "$to/share/man/man1/"
