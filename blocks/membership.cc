@@ -226,6 +226,7 @@ Task<> Membership::keepIdentity(Served& disk, DiskFormat format) {
 void Membership::noteRegistration(Served& disk, const Result<>& result) {
     if (result) {
         if (!disk.refused.empty()) log::info("disk registered after all dir={}", disk.disk.dir());
+        disk.adopter.begin(*disk.store, ring_.now());
         disk.registered = true;
         disk.refused.clear();
     } else if (!passing(result.code())) {
@@ -314,6 +315,8 @@ Task<> Membership::fetchMap() {
         return disk.state == registry::DiskState::kDead || disk.state == registry::DiskState::kDraining;
     };
     if (std::ranges::count_if(reply->map->disks, leaves) > std::ranges::count_if(map_.disks, leaves)) workIsLikely_.set();
+    if (reply->map->version.epoch != map_.version.epoch) // a restored registry knows the disks that the empty one refused
+        for (const auto& disk : service_.disks()) disk->register_at = Monotonic{};
     map_ = std::move(*reply->map);
     servers_.clear();
     for (const auto& row : map_.servers) servers_[row.id.value] = row.address;
@@ -333,6 +336,7 @@ void Membership::look(const registry::ClusterMap& map) {
             disk->state = row.state;
             if (row.incarnation > info.incarnation && !disk->fenced) {
                 disk->fenced = true;
+                if (!disk->registered) continue; // it takes the new incarnation when it registers
                 log::error("fenced service={} dir={}: this disk has appeared in another process", info.service.value,
                            disk->disk.dir());
             }
@@ -393,17 +397,26 @@ Task<bool> Membership::garbageOf(ShardId shard, std::size_t disk) {
 // --- the sweep: blocks whose writer may have died before the commit ------------------------------------------
 
 Task<> Membership::sweep(std::size_t disk) {
+    Served& d = *service_.disks()[disk];
     for (bool more = false; !stopping_.isSet();) {
         const u64 usual = map_.local ? 5 * kSecond : 10 * kSecond, wanted = options_.sweep_ns ? options_.sweep_ns : usual;
-        const u64 pause = more ? kMillisecond : wanted;
+        const bool serves = d.registered && usable(disk) && map_.shards != 0;
+        const u64 until_offer = serves ? d.adopter.untilDue(ring_.now()) : kBeat;
+        const u64 pause = more ? kMillisecond : std::min(wanted, std::max(until_offer, kAskGapNs));
         co_await rest(pause);
         more = false;
         if (map_.shards == 0) continue;
         const u64 first = options_.first_ask_ns.value_or(map_.local ? 15 * kSecond : kMinute);
         const u64 again = options_.ask_again_ns ? options_.ask_again_ns : map_.local ? kMinute : 10 * kMinute;
-        if (!mayErase(disk) || stopping_.isSet()) continue;
+        // A registry that has not taken the disk may be a new one, whose shards are empty and wait for a restore.
+        if (!d.registered || !usable(disk) || stopping_.isSet()) continue;
+        if (d.adopter.untilDue(ring_.now()) == 0) {
+            const BlockServiceId service = d.disk.info().service;
+            co_await d.adopter.offer(ring_, shards_, *d.store, service, stopping_);
+        }
+        if (!mayErase(disk)) continue;
         std::map<u16, std::vector<BlockId>> by_shard;
-        const std::vector<BlockId> due = service_.disks()[disk]->store->toAsk(first, again, 16 * kFatesTogether);
+        const std::vector<BlockId> due = d.store->toAsk(first, again, 16 * kFatesTogether);
         more = due.size() == 16 * kFatesTogether;
         for (const BlockId& id : due) by_shard[id.content.shard().value].push_back(id);
         for (auto& [shard, blocks] : by_shard) {

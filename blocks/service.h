@@ -12,6 +12,7 @@
 #include <memory>
 #include <string>
 #include <vector>
+#include "blocks/adopter.h"
 #include "blocks/background.h"
 #include "blocks/disk.h"
 #include "blocks/messages.h"
@@ -49,6 +50,7 @@ struct Served {
     TaskGroup requests;
     bool changing = false; // its FORMAT is being written
     Background background;
+    Adopter adopter;
     Semaphore rebuilds{kMaxRebuildsOfDisk}; // so that a disk that hangs does not hold up the others
     bool takesBlocks() const {
         return !fenced && refused.empty() && state == registry::DiskState::kUp && !store->readOnly() && store->present() &&

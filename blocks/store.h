@@ -110,6 +110,8 @@ public:
     // Unsettled blocks to ask about now, at most `limit`; they are asked about again after a while.
     std::vector<BlockId> toAsk(u64 first_after_ns, u64 again_after_ns, std::size_t limit);
 
+    std::vector<BlockId> unsettled() const; // all blocks that no shard has confirmed yet
+
     void fillInfo(DiskInfo& info) const;
     // What new blocks of any size can use. A block in a slot uses storedBytes() of its length.
     u64 freeBytes() const;

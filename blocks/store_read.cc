@@ -346,6 +346,13 @@ Task<Result<std::vector<BlockId>>> Store::unclaimed(std::vector<BlockId> ids, u6
     co_return over;
 }
 
+std::vector<BlockId> Store::unsettled() const {
+    std::vector<BlockId> ids;
+    ids.reserve(unsettled_.size());
+    for (const auto& [id, _] : unsettled_) ids.push_back(id);
+    return ids;
+}
+
 std::vector<BlockId> Store::toAsk(u64 first_after_ns, u64 again_after_ns, std::size_t limit) {
     std::vector<BlockId> out;
     const u64 now = ring_.now().value;

@@ -24,8 +24,10 @@ constexpr int kUnmountFailed = 32; // as umount(8)
 
 std::vector<std::string> singleOptions(const std::vector<std::string>& lists) {
     std::vector<std::string> all;
-    for (const std::string& list : lists)
-        for (const std::string& option : splitList(list)) all.push_back(option);
+    for (const client::MountWord& word : client::mountWords(lists)) {
+        const std::string quote = word.value && word.value->contains(',') ? "\"" : "";
+        all.push_back(word.value ? word.name + "=" + quote + *word.value + quote : word.name);
+    }
     return all;
 }
 

@@ -24,6 +24,12 @@ struct RestoredRow {
 };
 using Restored = store::Table<'\x08', RestoreKey, RestoredRow>;
 
+struct LastBackupRow {
+    Wall taken;
+    FIELDS(taken)
+};
+using LastBackup = store::Table<'\x09', RestoreKey, LastBackupRow>;
+
 inline constexpr char kFirstMachineRow = ' '; // letters of machines' tables are behind it
 
 // How many numbers a group may have given since the backup was taken, at `each_second`: the restored one goes on behind them. By

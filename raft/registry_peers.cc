@@ -5,10 +5,6 @@
 
 namespace skua::raft {
 
-namespace {
-constexpr u64 kPrecedence = 5 * kSecond;
-}
-
 Task<Result<RegistryPeers::Found>> RegistryPeers::whoIs(net::Address address) {
     net::Message message;
     message.kind = net::Kind::kHost;
@@ -46,8 +42,10 @@ Task<> RegistryPeers::form(registry::RegistryConfig config, u32 founders, u64 se
         // One tells all, the others wait for it: their flags may say something else. It may have none that say so.
         std::size_t place = 0;
         while (all && found[place].self.store != self) place++;
-        bool told = all && ring_.now().value >= since.value + place * kPrecedence;
-        const std::string format = wire::encode(HostRequest{formatOf(config, found)});
+        bool told = all && ring_.now().value >= since.value + place * registry::kFormatPrecedence;
+        std::map<std::string, u64> stores;
+        for (const Found& f : found) stores[f.name] = f.self.store;
+        const std::string format = wire::encode(HostRequest{registry::formatOfRegistry(config, stores)});
         // Servers that already belong to a registry are told first: they refuse, before an empty server begins another one.
         std::partition(found.begin(), found.end(), [](const Found& f) { return f.self.server.value != 0; });
         for (std::size_t i = 0; i < found.size() && told; i++) {
@@ -67,24 +65,6 @@ Task<> RegistryPeers::form(registry::RegistryConfig config, u32 founders, u64 se
         co_await nap;
     }
     co_return Ok{};
-}
-
-Format RegistryPeers::formatOf(registry::RegistryConfig config, const std::vector<Found>& members) {
-    Format format;
-    format.cluster = config.cluster;
-    format.group = kRegistryGroup;
-    format.made = Wall{1};
-    for (const Found& f : members) {
-        registry::ServerRow row;
-        row.id = ServerId{static_cast<u32>(config.registries.size() + 1)};
-        row.name = row.domain = f.name;
-        row.role = registry::ServerRole::kRegistry;
-        row.store = f.self.store;
-        format.members.push_back({row.id, row.store});
-        config.registries.push_back(std::move(row));
-    }
-    format.config.value = wire::encode(config);
-    return format;
 }
 
 Task<> RegistryPeers::find() {

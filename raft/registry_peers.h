@@ -43,7 +43,6 @@ private:
     };
     Task<Result<Found>> whoIs(net::Address address);
     Task<std::vector<Found>> whoIsThere();
-    static Format formatOf(registry::RegistryConfig config, const std::vector<Found>& members);
 
     Ring& ring_;
     net::Pool& pool_;

@@ -1,6 +1,7 @@
 #include "raft/with_backup.h"
 
 #include "core/base/probe.h"
+#include "core/net/rights.h"
 #include "core/wire/level.h"
 
 namespace skua::raft {
@@ -19,6 +20,13 @@ bool isMachines(std::string_view key) { return !key.empty() && key[0] >= kFirstM
 template <class Reply>
 std::optional<Answer> said(const Result<Reply>& reply) {
     return answerOf(reply);
+}
+
+Result<backup::GetLastBackup::Reply> lastBackup(const store::Reader& rows, Time now) {
+    TRY_OK(levelAllows(now, backup::NoteBackup::kSince));
+    const auto last = LastBackup::get(rows, {});
+    if (!last) return backup::GetLastBackup::Reply{};
+    return backup::GetLastBackup::Reply{last->taken, (now.wall.value - std::min(now.wall, last->taken).value) / kSecond};
 }
 
 } // namespace
@@ -54,10 +62,13 @@ private:
 
 StateMachine::Class BackedUp::classify(std::string_view body) const {
     if (!ours(body)) return machine_->classify(body);
-    const u8 tag = static_cast<u8>(body[0]);
-    const bool query = tag == backup::TakeRows::kTag || tag == backup::ReadRows::kTag || tag == backup::GetRestored::kTag;
+    const bool query = net::isOneOf<backup::TakeRows, backup::ReadRows, backup::GetRestored, backup::GetLastBackup>(body);
     backup::Request request;
     return query || !wire::decode(body, request) ? Class::kQuery : Class::kCommand;
+}
+
+bool BackedUp::clientsMayAsk(std::string_view body) const {
+    return ours(body) ? net::isOneOf<backup::GetLastBackup>(body) : machine_->clientsMayAsk(body);
 }
 
 bool BackedUp::background(std::string_view body) const {
@@ -112,6 +123,9 @@ void BackedUp::apply(store::Transaction& t, Time now, const Command& c, Outcome&
         } else if (const auto* finish = std::get_if<backup::FinishRestore>(&request)) done = this->finish(t, *finish);
         else if (const auto* disks = std::get_if<backup::RestoreDisks>(&request)) {
             if (role_.disks) done = role_.disks(t, *disks);
+        } else if (const auto* note = std::get_if<backup::NoteBackup>(&request)) {
+            done = Ok{};
+            LastBackup::put(t, {}, {note->taken});
         } else if (std::holds_alternative<backup::ConfirmRestore>(request)) {
             done = Ok{};
             Restored::erase(t, {});
@@ -176,6 +190,7 @@ std::optional<Answer> BackedUp::query(const store::Reader& rows, Time now, const
     if (!wire::decode(c.body, request)) return Answer{Error(Code::Invalid, "the request does not decode"), {}};
     if (const auto* one = std::get_if<backup::TakeRows>(&request)) return said(take(now, *one));
     if (const auto* one = std::get_if<backup::ReadRows>(&request)) return said(read(rows, now, *one));
+    if (std::holds_alternative<backup::GetLastBackup>(request)) return said(lastBackup(rows, now));
     if (!std::holds_alternative<backup::GetRestored>(request)) return Answer{Error(Code::Invalid, "a change is no read"), {}};
     backup::GetRestored::Reply reply;
     const auto row = Restoring::get(rows, {});

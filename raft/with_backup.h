@@ -41,7 +41,7 @@ public:
 
     Class classify(std::string_view body) const override;
     bool frees(std::string_view body) const override { return ours(body) || machine_->frees(body); }
-    bool clientsMayAsk(std::string_view body) const override { return !ours(body) && machine_->clientsMayAsk(body); }
+    bool clientsMayAsk(std::string_view body) const override;
     bool background(std::string_view body) const override;
     void sawOlderClient(u32 protocol) override { machine_->sawOlderClient(protocol); }
     bool routine(std::string_view body) const override { return machine_->routine(body); }

@@ -2,6 +2,8 @@
 #pragma once
 
 #include <algorithm>
+#include <map>
+#include <optional>
 #include <variant>
 #include "core/base/message.h"
 #include "core/base/version.h"
@@ -301,8 +303,39 @@ struct RegistryConfig {
     bool local = false;
     Policy policy;
     std::vector<ServerRow> registries; // its own members; their addresses come with their registration
-    FIELDS(cluster, shards, replicas, local, policy, registries)
+    bool awaits_restore = false;       // `skua admin restore` has made it, and it registers no disk before it has the backup's
+    FIELDS(cluster, shards, replicas, local, policy, registries, awaits_restore)
+    GROWN(6, 6)
 };
+// The registry's row with this key begins with its RegistryConfig (registry/schema.h:Meta).
+inline constexpr char kMetaTable = 'm';
+// The config in a row of a backup, if it is that row.
+inline std::optional<RegistryConfig> configInRow(std::string_view key, std::string_view value) {
+    RegistryConfig config;
+    const u8* const bytes = reinterpret_cast<const u8*>(value.data());
+    if (key != std::string_view(&kMetaTable, 1) || !wire::get(bytes, bytes + value.size(), config)) return std::nullopt;
+    return config;
+}
+// When all servers of a new registry answer, each waits this long for every one before it in the order of their names.
+inline constexpr u64 kFormatPrecedence = 5 * kSecond;
+// The request that makes a registry out of these servers. It depends only on its arguments, so it can be repeated.
+inline raft::Format formatOfRegistry(RegistryConfig config, const std::map<std::string, u64>& stores_by_name) {
+    raft::Format format;
+    format.cluster = config.cluster;
+    format.group = kRegistryGroup;
+    format.made = Wall{1};
+    for (const auto& [name, store] : stores_by_name) {
+        ServerRow row;
+        row.id = ServerId{static_cast<u32>(config.registries.size() + 1)};
+        row.name = row.domain = name;
+        row.role = ServerRole::kRegistry;
+        row.store = store;
+        format.members.push_back({row.id, row.store});
+        config.registries.push_back(std::move(row));
+    }
+    format.config.value = wire::encode(config);
+    return format;
+}
 
 // What each metadata server keeps in its folder (raft/map_file.h), so that a registry that is lost completely can be made anew.
 inline constexpr const char* kMapFile = "skua map"; // core/data/summed_file.h

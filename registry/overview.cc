@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <limits>
 #include <nlohmann/json.hpp>
 #include <set>
 #include "core/base/config.h"
@@ -330,6 +331,11 @@ std::string clusterMetrics(const Seen* seen) {
     const auto needed = [&](const DiskRow& disk) { return disk.state == DiskState::kDead && !empty.contains(disk.id); };
     add("skua_cluster_dead_disks", "Dead disks on which files still have blocks",
         static_cast<u64>(std::ranges::count_if(seen->map.disks, needed)));
+    if (const auto& last = seen->last_backup)
+        samples.push_back({"skua_cluster_backup_age_seconds",
+                           "Age of the last backup of the metadata; infinite if there is none",
+                           {},
+                           last->taken == Wall{} ? std::numeric_limits<double>::infinity() : static_cast<double>(last->age_s)});
     return net::promText(samples);
 }
 

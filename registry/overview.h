@@ -4,10 +4,12 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 #include "blocks/messages.h"
+#include "core/data/backup.h"
 #include "raft/messages.h"
 #include "registry/messages.h"
 
@@ -29,6 +31,7 @@ struct Seen {
     std::map<u32, u64> operations;                             // by metadata server: requests since it started
     std::vector<std::pair<std::string, std::string>> troubles; // server, whole sentences
     RepairWork repair;
+    std::optional<backup::GetLastBackup::Reply> last_backup; // none: the registry cannot tell
 };
 
 // Disks that are dead or draining. If no span refers to one, nobody misses it.

@@ -79,5 +79,6 @@ using ClusterLevel = store::Table<'l', MetaKey, LevelRow>;
 // No recovery (Registry::recovered) loses so many registrations.
 inline constexpr u32 kMostLost = 1000;
 using Metas = store::Table<'m', MetaKey, Meta>;
+static_assert(Metas::kTable == kMetaTable);
 
 } // namespace skua::registry

@@ -88,6 +88,9 @@ Task<Result<>> askAll(Asked& all, raft::Directory& directory) {
     net::CallerLimits limits = all.caller.limits();
     limits.total_ns = kServerLimit;
     all.caller.setLimits(limits);
+    const backup::GetLastBackup ask_backup;
+    const auto last_backup = co_await all.caller.query(kRegistryGroup, ask_backup);
+    if (last_backup) all.seen.last_backup = *last_backup;
     TaskGroup servers;
     for (const ServerRow& server : all.seen.map.servers) {
         const auto hint = std::ranges::find(all.seen.servers, server.id, &ServerHint::id);

@@ -79,6 +79,7 @@ Result<> restoreDisks(Context& c, const backup::RestoreDisks& op) {
     }
     c.meta.last_disk = BlockServiceId{std::max(c.meta.last_disk, old.last_disk).value + kMostLost};
     c.meta.config.policy = old.config.policy;
+    c.meta.config.awaits_restore = false;
     c.meta.version = std::max(MapVersion{c.meta.version.epoch, c.meta.version.number + 1}, version);
     return Ok{};
 }

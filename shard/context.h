@@ -49,6 +49,9 @@ struct Context {
 inline bool isHere(const ShardConfig& config, InodeId id) { return id.shard() == config.shard; }
 inline bool isHere(const ShardConfig& config, ContentId id) { return id.shard() == config.shard; }
 
+// Invalid: the id is malformed, or another shard owns the content.
+Result<> checkIsHere(const ShardConfig& config, ContentId id);
+
 // Refusals that name the object.
 Error notHere(InodeId id, ShardId here); // Invalid: the sender computed the wrong shard
 Error noInode(InodeId id);               // NotFound

@@ -534,7 +534,7 @@ using Request =
                  LinkHere, MakeDirHere, RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock,
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
-                 ClaimSpace, FreeSooner>;
+                 ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks>;
 
 // Format's config.
 struct ShardConfig {

@@ -94,4 +94,47 @@ struct GetMoves {
     };
 };
 
+// --- adoption: a shard that has lost its recent past takes back blocks that have moved since (shard/adoption.h) ---
+
+inline constexpr u32 kMostOffered = 1'024; // blocks in one request
+struct OfferedBlock {
+    BlockId id;
+    u32 length = 0;
+    u64 sum = 0;
+    FIELDS(id, length, sum)
+};
+// The block takes the place `index` of the span at `offset` of its content, if `old_id` is still there.
+struct Adoption {
+    OfferedBlock block;
+    u64 offset = 0;
+    u8 index = 0;
+    BlockId old_id;
+    FIELDS(block, offset, index, old_id)
+};
+// Asks which of these blocks of a disk have the bytes of a block that a span has lost. An earlier release answers Invalid.
+struct OfferBlocks {
+    MESSAGE(32, OfferBlocks)
+    BlockServiceId service;
+    std::vector<OfferedBlock> blocks;
+    std::vector<BlockServiceId> silent; // disks that the registry does not hear from
+    FIELDS(service, blocks, silent)
+    struct Reply {
+        std::vector<Adoption> wanted;
+        std::vector<BlockId> later; // a span has the same bytes, and may yet turn out to have lost them
+        FIELDS(wanted, later)
+    };
+};
+// Carries out what OfferBlocks has answered, and passes over places that have changed since. Only servers may send it.
+struct AdoptBlocks {
+    MESSAGE(115, AdoptBlocks)
+    SINCE(6)
+    BlockServiceId service;
+    std::vector<Adoption> adoptions;
+    FIELDS(service, adoptions)
+    struct Reply {
+        std::vector<BlockId> adopted;
+        FIELDS(adopted)
+    };
+};
+
 } // namespace skua::shard

@@ -121,7 +121,8 @@ bool Shard::routine(std::string_view body) const { return net::isOneOf<Watch, Us
 bool Shard::background(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
     return is(Fate::kTag, ServiceContents::kTag, TakeGarbage::kTag, Check::kTag, CheckTotals::kTag, Endangered::kTag,
-              TakeRepairs::kTag, TakeMoves::kTag, ReplaceBlock::kTag, ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag);
+              TakeRepairs::kTag, TakeMoves::kTag, OfferBlocks::kTag, AdoptBlocks::kTag, ReplaceBlock::kTag, ReportBad::kTag,
+              DoneGarbage::kTag, RetireService::kTag);
 }
 
 // Everything about files, also that a block of one is bad. Not what block services and repair say of blocks, and not the

@@ -44,6 +44,9 @@ int withClusterKey(client::Process& process, const std::function<Task<Result<>>(
 // None: the registry's leader runs release 2, which does not know levels.
 Task<Result<std::optional<registry::GetLevels::Reply>>> levelsOf(Client& client);
 
+// Tells the registry the time of the last backup. A failure is only printed.
+Task<> noteBackup(Client& client, Wall taken);
+
 void addAdminBackup(Commands& all);
 void addAdminDisks(Commands& all);
 void addAdminDrain(Commands& all);

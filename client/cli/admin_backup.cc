@@ -154,6 +154,7 @@ Task<Result<Done>> backUpOnce(Client& client, BackupWriter& file) {
 }
 
 Task<Result<>> backUp(Client& client, std::string path, bool json) {
+    removePartialBackups(path);
     CO_TRY(const auto file, BackupWriter::create(backupToWrite(path, wallNow())));
     net::CallerLimits limits = client.metadata.caller().limits();
     limits.total_ns = 20 * kSecond;
@@ -169,7 +170,11 @@ Task<Result<>> backUp(Client& client, std::string path, bool json) {
         const Code code = done.code();
         if (code != Code::Expired && code != Code::Unavailable && code != Code::OutcomeUnknown && code != Code::Busy) break;
     }
-    if (!done) co_return Error(done.code(), "no backup was written: " + told(done.error()));
+    if (!done) {
+        const std::string why = done.code() == Code::Conflict ? done.error().detail : told(done.error());
+        co_return Error(done.code(), "no backup was written: " + why);
+    }
+    co_await noteBackup(client, done->head.taken);
     u64 rows = 0;
     for (const BackedUpGroup& group : done->end.groups) rows += group.rows;
     if (json)
@@ -186,6 +191,15 @@ Task<Result<>> backUp(Client& client, std::string path, bool json) {
 }
 
 } // namespace
+
+Task<> noteBackup(Client& client, Wall taken) {
+    const backup::NoteBackup note{taken};
+    const auto noted = co_await client.metadata.caller().query(kRegistryGroup, note);
+    // Below level 6 the registry cannot keep the time, and `skua status` does not show it.
+    if (!noted && noted.code() != Code::NotSupported && noted.code() != Code::Invalid)
+        fail("the backup is complete, but `skua status` will not show it: " + told(noted.error()));
+    co_return Ok{};
+}
 
 void addAdminBackup(Commands& all) {
     struct Options {

@@ -1,6 +1,7 @@
 // admin restore: a backup's rows into a cluster of the same id and number of shards in which nobody has made a file yet.
 //
-//   file checked ─► cluster looked at ─► level raised ─► parts to each group ─► every group finished ─► disks to the registry
+//   file checked ─► registry made, if there is none ─► cluster looked at ─► level raised ─► parts to each group
+//                ─► every group finished ─► disks to the registry
 //
 // Until its last step a group answers nobody, so that none acts on what another does not have yet. Run again it goes on.
 #include <fmt/format.h>
@@ -11,6 +12,7 @@
 #include "client/cli/all.h"
 #include "client/cli/backup_file.h"
 #include "client/cli/endangered.h"
+#include "client/cli/restore_registry.h"
 
 namespace skua::cli {
 
@@ -112,11 +114,11 @@ Task<Result<>> sendParts(Client& client, u64 backup, std::vector<BackupPart> par
     co_return all.failed;
 }
 
-Task<Result<>> restore(Client& client, std::string path, bool json) {
-    CO_TRY(const Backup backup, checkBackup(path));
+Task<Result<>> restore(Client& client, std::string path, Backup backup, bool json) {
     CO_TRY_OK(co_await client.cluster.refresh());
     CO_TRY_OK(fits(client, backup));
-    u32 level = backup::kLevelNeeded;
+    CO_TRY(const auto levels, co_await levelsOf(client));
+    u32 level = std::max(backup::kLevelNeeded, levels ? levels->newest : 0);
     for (const BackedUpGroup& group : backup.end.groups) level = std::max(level, group.level);
     const u64 id = backup.head.backup;
     CO_TRY_OK(co_await raiseLevel(client, id, level));
@@ -153,6 +155,7 @@ Task<Result<>> restore(Client& client, std::string path, bool json) {
     }
     CO_TRY_OK(all.failed);
     CO_TRY_OK(co_await client.metadata.caller().query(kRegistryGroup, std::move(disks)));
+    co_await noteBackup(client, backup.head.taken);
     if (json) {
         print(nlohmann::json{{"file", path},
                              {"taken", backup.head.taken.value / kSecond},
@@ -163,19 +166,21 @@ Task<Result<>> restore(Client& client, std::string path, bool json) {
     print(fmt::format("restored the metadata of {} from {}; what was changed since then is lost\n", humanTime(backup.head.taken),
                       path));
     print(
-        "next: start the block servers (restart those that run), and look at your files and at `skua admin fsck`\n"
+        "next: start the block servers if they do not run, and look at your files and at `skua admin fsck`\n"
         "then: skua admin restore --confirm      # until then no block is erased, so no space becomes free\n");
     co_return Ok{};
 }
 
-// The blocks of an unreadable file may still exist in a place that only a newer backup knows. Confirming would erase them.
+// The blocks of an unreadable file may be on a disk that has not started yet, or a newer backup may have other contents for it.
+// Confirming would erase them.
 Task<Result<>> checkReadable(Client& client) {
-    const Endangered found = co_await findEndangered(client, 0);
+    const Endangered found = co_await findEndangered(client, 0, nullptr, Silent::kIsLost);
     if (found.unreadable > 0)
-        co_return Error(Code::Conflict,
-                        fmt::format("{} {} cannot be read; `skua find --endangered` lists the files. Start missing disks, "
-                                    "or restore a newer backup. To accept the loss, add --force",
-                                    found.unreadable, found.unreadable == 1 ? "file or past version" : "files or past versions"));
+        co_return Error(
+            Code::Conflict,
+            fmt::format("the restore is not confirmed, because {} {} cannot be read. Start the disks that `skua status` misses, "
+                        "or restore a newer backup; `skua find --endangered` lists the files. To accept the loss, add --force",
+                        found.unreadable, found.unreadable == 1 ? "file or past version" : "files or past versions"));
     if (!found.unjudged.empty())
         co_return Error(Code::Unavailable,
                         fmt::format("not all files could be checked ({}); try again, or add --force", *found.unjudged.begin()));
@@ -195,23 +200,31 @@ Task<Result<>> confirm(Client& client, bool force, bool json) {
     co_return Ok{};
 }
 
+int restoreFrom(const Settings& settings, const Options& o) {
+    const auto path = backupToRead(o.path);
+    if (!path) return fail(path.error());
+    const auto backup = checkBackup(*path);
+    if (!backup) return fail(backup.error());
+    if (const auto made = makeRegistryIfMissing(settings, *path); !made) return fail(made.error().detail);
+    return withProcess(settings, [&](client::Process& process) {
+        return withClusterKey(process, [&](Client& client, net::Pool&) { return restore(client, *path, *backup, o.json); });
+    });
+}
+
 } // namespace
 
 void addAdminRestore(Commands& all) {
     auto o = std::make_shared<Options>();
-    Flags& f =
-        all.add("admin restore", "Restores the metadata from a backup, into empty metadata servers; the disks keep their blocks",
-                "skua admin restore /backup", [&all, o]() -> int {
-                    if (o->confirm != o->path.empty()) return usage("name a backup, or use --confirm");
-                    if (o->force && !o->confirm) return usage("--force needs --confirm");
-                    const auto path = o->confirm ? Result<std::string>(std::string()) : backupToRead(o->path);
-                    if (!path) return fail(path.error());
-                    return withProcess(all.settings, [&](client::Process& process) {
-                        return withClusterKey(process, [&](Client& client, net::Pool&) {
-                            return o->confirm ? confirm(client, o->force, o->json) : restore(client, *path, o->json);
-                        });
-                    });
-                });
+    Flags& f = all.add(
+        "admin restore", "Restores the metadata from a backup, into empty metadata servers; the disks keep their blocks",
+        "skua admin restore /backup", [&all, o]() -> int {
+            if (o->confirm != o->path.empty()) return usage("name a backup, or use --confirm");
+            if (o->force && !o->confirm) return usage("--force needs --confirm");
+            if (!o->confirm) return restoreFrom(all.settings, *o);
+            return withProcess(all.settings, [&](client::Process& process) {
+                return withClusterKey(process, [&](Client& client, net::Pool&) { return confirm(client, o->force, o->json); });
+            });
+        });
     f.positional("FILE", o->path, "The backup; of a folder the newest one in it", false);
     f.flag("--confirm", o->confirm,
            "The restored metadata is what was wanted: blocks that no file refers to may be erased again");

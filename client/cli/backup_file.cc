@@ -23,6 +23,7 @@ namespace {
 constexpr std::string_view kMagic = "SKUABACKUP ", kVersion = "1\n";
 constexpr const char* kSuffix = ".backup";
 constexpr std::size_t kHead = 13; // of a frame
+constexpr std::chrono::minutes kUnlockedFor{1};
 constexpr u32 kMostBytes = 64u << 20;
 
 std::string headOf(char kind, std::string_view bytes) {
@@ -51,7 +52,7 @@ Result<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string& pa
 }
 
 BackupWriter::~BackupWriter() {
-    if (!finished_) ::unlink((path_ + ".new").c_str());
+    partial_.reset(); // while the lock is held
     ::close(file_);
 }
 
@@ -87,7 +88,7 @@ Result<> BackupWriter::finish(const BackupEnd& end) {
     TRY_OK(frame('E', end));
     if (::fsync(file_) != 0) return failed(path_ + ".new", "cannot be written");
     TRY_OK(durable::rename(path_ + ".new", path_));
-    finished_ = true;
+    partial_->keep();
     return Ok{};
 }
 
@@ -157,6 +158,20 @@ std::string backupToWrite(const std::string& path, Wall now) {
     if (!fs::is_directory(path, ec)) return path;
     const std::time_t seconds = static_cast<std::time_t>(now.value / kSecond);
     return (fs::path(path) / fmt::format("skua-{:%Y%m%d-%H%M%S}{}", fmt::gmtime(seconds), kSuffix)).string();
+}
+
+void removePartialBackups(const std::string& folder) {
+    std::error_code ec;
+    for (const auto& entry : fs::directory_iterator(folder, ec)) {
+        const std::string name = entry.path().filename();
+        if (!name.starts_with("skua-") || !name.ends_with(std::string(kSuffix) + ".new")) continue;
+        // A writer creates its file before it locks it, but writes nothing until then.
+        const bool begun = entry.file_size(ec) > 0 || entry.last_write_time(ec) < fs::file_time_type::clock::now() - kUnlockedFor;
+        const int file = begun ? ::open(entry.path().c_str(), O_WRONLY | O_NONBLOCK | O_NOFOLLOW | O_CLOEXEC) : -1;
+        if (file < 0) continue;
+        if (::flock(file, LOCK_EX | LOCK_NB) == 0) ::unlink(entry.path().c_str());
+        ::close(file);
+    }
 }
 
 Result<std::string> backupToRead(const std::string& path) {

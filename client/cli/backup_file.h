@@ -12,8 +12,10 @@
 #include <cstdio>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
+#include "client/cli/interrupt.h"
 #include "core/base/result.h"
 #include "core/data/backup.h"
 
@@ -59,14 +61,14 @@ public:
     u64 bytes() const { return bytes_; }
 
 private:
-    BackupWriter(std::string path, int file) : path_(std::move(path)), file_(file) {}
+    BackupWriter(std::string path, int file) : path_(std::move(path)), file_(file) { partial_.emplace(path_ + ".new"); }
     Result<> write(std::string_view bytes);
     template <class T>
     Result<> frame(char kind, const T& value);
     std::string path_;
     int file_ = -1;
     u64 bytes_ = 0;
-    bool finished_ = false;
+    std::optional<Temporary> partial_; // NAME.new, which also goes when a signal ends the program
 };
 
 struct Backup {
@@ -97,5 +99,7 @@ Result<Backup> checkBackup(const std::string& path);
 // For a folder: a name with the time in it, to write to; the newest one that is there, to read.
 std::string backupToWrite(const std::string& path, Wall now);
 Result<std::string> backupToRead(const std::string& path);
+// Removes the partial backups that killed commands have left in a folder. Those that a command still writes stay.
+void removePartialBackups(const std::string& folder);
 
 } // namespace skua::cli

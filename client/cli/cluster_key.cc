@@ -33,6 +33,8 @@ int withClusterKey(client::Process& process, const std::function<Task<Result<>>(
     (void)process.run(pool.stop());
     (void)process.run(client.stopped());
     flushOutput();
+    // The usual words for a conflict are about files that two clients change.
+    if (done.code() == Code::Conflict && !done.error().detail.empty()) return fail(done.error().detail);
     return done ? kFine : fail(done.error());
 }
 

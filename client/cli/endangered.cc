@@ -14,15 +14,19 @@ struct Asking {
     client::Client& client;
     const u64 end; // 0: none
     const std::function<void(const shard::EndangeredContent&)>& each;
+    const Silent silent;
     Endangered found;
     Semaphore permits{kShardsAtOnce};
 };
 
 // Dead disks, and removed ones: the map does not name those any more.
-std::vector<BlockServiceId> lostDisks(const registry::ClusterMap& map) {
+std::vector<BlockServiceId> lostDisks(client::Cluster& cluster, Silent silent) {
+    const registry::ClusterMap& map = cluster.map();
     std::set<u32> there;
     for (const registry::DiskRow& disk : map.disks)
         if (disk.state != registry::DiskState::kDead && disk.state != registry::DiskState::kRemoved) there.insert(disk.id.value);
+    for (const auto& [_, disk] : cluster.services())
+        if (silent == Silent::kIsLost && !disk.up) there.erase(disk.id.value);
     u32 last = 0;
     for (const registry::DiskRow& disk : map.disks) last = std::max(last, disk.id.value);
     std::vector<BlockServiceId> lost;
@@ -43,7 +47,7 @@ Task<> askShard(Asking& all, ShardId shard) {
             all.found.complete = false;
             break;
         }
-        request.lost = lostDisks(all.client.cluster.map());
+        request.lost = lostDisks(all.client.cluster, all.silent);
         auto reply = co_await all.client.metadata.caller().query(groupOf(shard), request);
         if (!reply) {
             why = reply.code() == Code::Invalid ? "it runs an older release" : reply.error().message();
@@ -87,8 +91,9 @@ std::string Endangered::text() const {
     return text;
 }
 
-Task<Endangered> findEndangered(client::Client& client, u64 limit_ns, std::function<void(const shard::EndangeredContent&)> each) {
-    Asking all{client, limit_ns == 0 ? 0 : client.clock.now().value + limit_ns, each, {}};
+Task<Endangered> findEndangered(client::Client& client, u64 limit_ns, std::function<void(const shard::EndangeredContent&)> each,
+                                Silent silent) {
+    Asking all{client, limit_ns == 0 ? 0 : client.clock.now().value + limit_ns, each, silent, {}};
     TaskGroup shards;
     for (u16 s = 0; s < client.cluster.shards(); s++) shards.spawn(askShard(all, ShardId{s}));
     co_await shards.all();

@@ -21,9 +21,11 @@ struct Endangered {
     // "12 files or past versions miss blocks ..."; empty: none.
     std::string text() const;
 };
+enum class Silent { kWillReturn, kIsLost }; // how a disk counts that does not answer
 // Asks all shards, several at once, for at most `limit_ns` (0: to the end). `each` may be null; it hears of a long content
 // several times.
 Task<Endangered> findEndangered(client::Client& client, u64 limit_ns,
-                                std::function<void(const shard::EndangeredContent&)> each = {});
+                                std::function<void(const shard::EndangeredContent&)> each = {},
+                                Silent silent = Silent::kWillReturn);
 
 } // namespace skua::cli

@@ -18,6 +18,7 @@
 #include "client/cli/upgrade.h"
 #include "client/cli/waiting_space.h"
 #include "core/base/config.h"
+#include "core/data/backup.h"
 #include "core/data/geometry.h"
 #include "core/net/keys.h"
 #include "raft/messages.h"
@@ -121,6 +122,18 @@ bool allLed(const Client& client) {
 u32 missingGroups(const registry::ClusterMap& map) {
     const auto made = [](const registry::GroupRow& g) { return g.id != kRegistryGroup && g.formatted; };
     return map.shards + 1u - static_cast<u32>(std::ranges::count_if(map.groups, made));
+}
+
+Task<nlohmann::json> askLastBackup(Client& client) {
+    const backup::GetLastBackup ask;
+    const auto last = co_await client.metadata.caller().query(kRegistryGroup, ask);
+    nlohmann::json facts;
+    if (!last) co_return facts;
+    facts["taken"] = facts["age_seconds"] = nullptr;
+    if (last->taken == Wall{}) co_return facts;
+    facts["taken"] = last->taken.value / kSecond;
+    facts["age_seconds"] = last->age_s;
+    co_return facts;
 }
 
 // Fills in the report; what the servers said of themselves is asked before.
@@ -292,6 +305,8 @@ Task<Result<>> status(Client& client, HostFacts facts, std::vector<Trouble> trou
     out["degraded"] = works && !healthy;
     out["missing_groups"] = missing_groups;
     out["writable"] = written.has_value();
+    out["backup"] = nullptr; // not known
+    if (all_led) out["backup"] = co_await askLastBackup(client);
     out["level"] = upgrade.levels ? nlohmann::json(levels.level) : nlohmann::json(); // null: not known
     if (upgrade.levels && levels.under_way) out["upgrade"] = {{"state", levels.headline}, {"waits", levels.waits}};
     out["mounts"] = nlohmann::json::array();

@@ -35,6 +35,17 @@ u64 machines(const Json& facts) {
     return hosts.size();
 }
 
+// Empty if the cluster cannot tell.
+std::string lastBackup(const Json& facts) {
+    if (!facts.contains("backup") || facts["backup"].is_null()) return {};
+    if (facts["backup"]["taken"].is_null()) return "no backup yet";
+    const u64 age = facts["backup"]["age_seconds"].get<u64>() * kSecond;
+    const auto [unit, name] = age >= 2 * kDay    ? std::pair(kDay, "day")
+                              : age >= 2 * kHour ? std::pair(kHour, "hour")
+                                                 : std::pair(kMinute, "minute");
+    return age < kMinute ? "last backup just now" : "last backup " + counted(age / unit, name) + " ago";
+}
+
 std::string headline(const StatusReport& r) {
     const Json& f = r.facts;
     if (f["healthy"].get<bool>()) {
@@ -42,6 +53,9 @@ std::string headline(const StatusReport& r) {
         if (f.contains("space"))
             text += fmt::format(", {} of {} used", humanBytes(f["space"]["used"].get<u64>()),
                                 humanBytes(f["space"]["capacity"].get<u64>()));
+        // A local cluster is for trials, and is not reminded of backups.
+        if (const std::string last = lastBackup(f); !last.empty() && !(r.local && f["backup"]["taken"].is_null()))
+            text += ", " + last;
         return text + "\n";
     }
     const auto count = [](const Json& rows, auto&& good) { return std::count_if(rows.begin(), rows.end(), good); };
@@ -223,6 +237,7 @@ std::string allDetails(const StatusReport& r) {
     std::string text = "cluster " + textOf(f, "cluster");
     if (!f["level"].is_null()) text += fmt::format(", level {}", f["level"].get<u64>());
     text += "\n";
+    if (const std::string last = lastBackup(f); !last.empty()) text += "metadata: " + last + "\n";
     if (f.contains("space")) {
         const Json& s = f["space"];
         const auto bytes = [&](const char* key) { return humanBytes(s[key].get<u64>()); };

@@ -111,7 +111,26 @@ struct GetRestored {
     };
 };
 
-using Request =
-    std::variant<HoldChanges, TakeRows, ReadRows, RestoreRows, FinishRestore, ConfirmRestore, GetRestored, RestoreDisks>;
+// Tells the registry that a backup of this moment is complete and on a disk.
+struct NoteBackup {
+    MESSAGE(248, NoteBackup)
+    SINCE(6)
+    Wall taken;
+    FIELDS(taken)
+    using Reply = Done;
+};
+// Clients may ask this, too. NotSupported or Invalid: the cluster's level is too low to keep the time.
+struct GetLastBackup {
+    MESSAGE(249, GetLastBackup)
+    FIELDS()
+    struct Reply {
+        Wall taken; // 0: there has been none
+        u64 age_s = 0;
+        FIELDS(taken, age_s)
+    };
+};
+
+using Request = std::variant<HoldChanges, TakeRows, ReadRows, RestoreRows, FinishRestore, ConfirmRestore, GetRestored,
+                             RestoreDisks, NoteBackup, GetLastBackup>;
 
 } // namespace skua::backup

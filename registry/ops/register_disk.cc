@@ -10,6 +10,8 @@ template <>
 Result<RegisterDisk::Reply> apply(Context& c, const RegisterDisk& op) {
     if (!Servers::has(c.rows, {op.server})) return Error(Code::NotFound, "the disk's server is not registered");
     if (op.disk_class.size() > 32) return Error(Code::Invalid, "a disk class has at most 32 bytes");
+    // A new disk would get the number of one in the backup.
+    if (c.meta.config.awaits_restore) return Error(Code::Unavailable, "the cluster waits for `skua admin restore` to finish");
     StoredDisk row;
     const bool lost = op.id.value != 0 && op.id <= c.meta.last_disk && !Disks::has(c.rows, {op.id});
     if (lost) {

@@ -5,6 +5,12 @@
 
 namespace skua::shard {
 
+// Reservation numbers repeat between shards, so the reservation alone does not show that the blocks are this shard's.
+template <>
+Result<> admit(const Reading& r, const AbandonBlocks& op) {
+    return checkIsHere(r.config, op.content);
+}
+
 template <>
 Result<Done> apply(Context& ctx, const AbandonBlocks& op) {
     if (op.blocks.size() > contents::kMostGarbage) return Error(Code::Invalid, "at most 4096 blocks in one request");

@@ -36,6 +36,8 @@ Result<> admit<FoldContent>(const Reading&, const FoldContent&);
 template <>
 Result<> admit<ReplaceBlock>(const Reading&, const ReplaceBlock&);
 template <>
+Result<> admit<AbandonBlocks>(const Reading&, const AbandonBlocks&);
+template <>
 Result<> admit<SetLock>(const Reading&, const SetLock&);
 template <>
 Result<> admit<RemoveDirHere>(const Reading&, const RemoveDirHere&);

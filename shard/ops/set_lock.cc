@@ -27,6 +27,7 @@ Result<SwapLocks::Reply> apply(Context& ctx, const SwapLocks& op) {
 
 template <>
 Result<GetLock::Reply> read(const Reading& r, const GetLock& op) {
+    if (!isHere(r.config, op.inode)) return notHere(op.inode, r.config.shard);
     return locks::holder(r, op);
 }
 

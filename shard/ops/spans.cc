@@ -9,8 +9,7 @@ namespace skua::shard {
 
 template <>
 Result<Spans::Reply> read(const Reading& r, const Spans& op) {
-    if (!op.content.wellFormed() || !isHere(r.config, op.content))
-        return Error(Code::Invalid, "that content is not of this shard");
+    TRY_OK(checkIsHere(r.config, op.content));
     // Asked for no span: the read key alone, also of a content that is still being written. Its writer reads back
     // what it sent and does not hold any more.
     if (op.limit == 0) {

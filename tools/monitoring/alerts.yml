@@ -67,6 +67,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "It is unknown whether files miss blocks: a group does not answer, or /metrics/cluster is not scraped"
+      - alert: SkuaBackupOld
+        expr: min(skua_cluster_backup_age_seconds) > 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The metadata has not been backed up for more than a day; see the job that runs skua admin backup"
       - alert: SkuaSpaceLow
         expr: sum(skua_disk_free_bytes) / sum(skua_disk_capacity_bytes) < 0.1
         for: 15m

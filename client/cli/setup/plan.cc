@@ -275,7 +275,13 @@ Result<SetupPlan> planSetup(const SetupWish& wish, const MachineFacts& machine) 
         if (old.empty() && monitor <= 65'535) plan.env.set(service, "--monitor", fmt::format("127.0.0.1:{}", monitor));
         plan.runs.push_back(service);
     }
-    if (plan.makes_cluster) {
+    if (metadata && machine.has_used_disks && !machine.has_metadata) {
+        plan.env.clear(Service::kRegistry, "--format");
+        plan.notes.push_back(
+            "The disks of this machine have been used, but it has no metadata. It copies the metadata from the other machines. "
+            "If "
+            "they have lost it too, set them up, and then run `skua admin restore BACKUP`.");
+    } else if (plan.makes_cluster) {
         const u64 machines = wish.machines ? wish.machines : plan.registry.size();
         plan.env.set(Service::kRegistry, "--format");
         plan.env.set(Service::kRegistry, "--replicas", std::to_string(plan.registry.size()));

@@ -3,6 +3,7 @@
 //
 //   no skua.conf, --metadata     a new cluster, made on the first machine that --metadata names
 //   skua.conf                    this machine joins its cluster, or gets more disks
+//   used disks, no metadata      no server formats a registry: the others have it, or `skua admin restore` makes it
 //
 // A machine runs metadata servers if `registry =` of skua.conf has its address. Ports: the registry's as it stands there, then
 // coordinator, shards and blocks on the next three. A server that is there keeps its name, its folder and its addresses.
@@ -36,6 +37,7 @@ struct DiskFacts {
     bool listed = false;                // server.env names it, perhaps by another path
     bool on_root = false;               // on the file system of /
     std::string cluster;                // it is a disk of this cluster already
+    bool used = false;                  // and has registered with it
     std::string content;                // a file or folder that is there and keeps it from being formatted
     u64 device = 0, free = 0, size = 0; // of its file system
 };
@@ -47,6 +49,7 @@ struct MachineFacts {
     std::string cluster;                // the id in it, else in a cluster.key that is there
     ServerEnv env;
     bool has_metadata = false;    // kSetupData has some
+    bool has_used_disks = false;  // a disk here, named now or in server.env, has registered with the cluster
     std::vector<DiskFacts> disks; // as in SetupWish
 };
 

@@ -37,6 +37,7 @@ public:
     bool given(Service service, const std::string& flag) const;
     // In the place where it was, or at the end. An empty value: a flag that takes none. Only without an objection().
     void set(Service service, const std::string& flag, const std::string& value = {});
+    void clear(Service service, const std::string& flag); // of a flag that takes no value
 
 private:
     explicit ServerEnv(std::string text);

@@ -78,6 +78,7 @@ Result<DiskFacts> lookAt(const std::string& path) {
     if (!fs::exists(disk.path + "/FORMAT", ec)) return disk;
     TRY(const Config format, Config::load(disk.path + "/FORMAT"));
     disk.cluster = format.stored("cluster");
+    disk.used = format.stored("service") != "0";
     if (disk.cluster.empty()) return Error(Code::Corrupt, disk.path + "/FORMAT does not name a cluster");
     return disk;
 }
@@ -105,8 +106,9 @@ Result<MachineFacts> lookAround(const SetupWish& wish) {
     if (fs::exists(kSetupEnv, ec) && ::access(kSetupEnv, R_OK) != 0)
         return Error(fromErrno(errno), fmt::format("{} cannot be read: {}", kSetupEnv, std::strerror(errno)));
     machine.env = ServerEnv::parse(readWhole(kSetupEnv));
-    for (const char* kind : {"registry", "cdc", "shard"}) {
-        const std::string folder = std::string(kSetupData) + "/" + kind;
+    for (const Service service : {Service::kRegistry, Service::kCdc, Service::kShard}) {
+        std::string folder = machine.env.get(service, "--dir");
+        if (folder.empty()) folder = std::string(kSetupData) + "/" + serviceName(service);
         machine.has_metadata = machine.has_metadata || (fs::exists(folder, ec) && !fs::is_empty(folder, ec));
     }
     for (const std::string& path : wish.disks) {
@@ -116,6 +118,9 @@ Result<MachineFacts> lookAround(const SetupWish& wish) {
         const auto same = [&](const DiskFacts& other) { return other.path == disk.path; };
         if (std::ranges::none_of(machine.disks, same)) machine.disks.push_back(std::move(disk));
     }
+    machine.has_used_disks = std::ranges::any_of(machine.disks, &DiskFacts::used);
+    for (const std::string& listed : machine.env.list(Service::kBlocks, "--dir"))
+        if (const auto disk = lookAt(listed); disk && disk->used) machine.has_used_disks = true;
     return machine;
 }
 
