@@ -5,6 +5,7 @@
 #include <variant>
 #include "core/base/errors.h"
 #include "core/base/message.h"
+#include "core/data/remover.h"
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
 
@@ -26,7 +27,9 @@ struct RemoveDir {
     MESSAGE(2, RemoveDir)
     InodeId dir;
     std::string name;
-    FIELDS(dir, name)
+    Remover remover{};
+    FIELDS(dir, name, remover)
+    GROWN(6, 2)
     struct Reply {
         InodeId removed;
         FIELDS(removed)

@@ -131,7 +131,9 @@ Error withPath(const Error& error, std::string_view path) {
     Error e = error;
     std::string detail(path);
     if (detail.size() > kMaxDetail / 2) detail = "..." + detail.substr(detail.size() - kMaxDetail / 2 + 3);
-    if (!error.detail.empty() && error.detail.find(path) == std::string::npos) detail += ": " + error.detail;
+    // A shard knows no paths, and says "name x" instead.
+    const bool only_name = error.detail.starts_with("name ") && path.contains("/" + error.detail.substr(5));
+    if (!error.detail.empty() && !only_name && error.detail.find(path) == std::string::npos) detail += ": " + error.detail;
     e.detail = detail.substr(0, kMaxDetail);
     return e;
 }

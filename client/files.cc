@@ -1,11 +1,41 @@
 #include "client/files.h"
 
+#include <sys/stat.h>
 #include <algorithm>
 #include "client/edit.h"
+#include "client/privileges.h"
 #include "core/data/geometry.h"
 #include "core/data/placement.h"
 
 namespace skua::client {
+
+namespace {
+
+// PutOptions::creator.
+Task<Result<>> setAccess(Metadata& metadata, Creator creator, shard::CommitFile& commit) {
+    Result<Entry> old = Code::NotFound;
+    if (commit.commit_mode == shard::CommitMode::kReplace) old = co_await metadata.lookup(commit.dir, commit.name);
+    if (!old && old.code() != Code::NotFound) co_return old.error();
+    Access access;
+    if (old && old->inode.isFile()) {
+        const Attributes& was = old->attributes;
+        access.owner = {was.uid, was.gid};
+        access.mode = creator.mode.value_or(was.mode);
+        if (!creator.mode || (creator.owner.uid != 0 && (creator.owner.uid != was.uid || creator.owner.gid != was.gid)))
+            access.mode = withoutPrivileges(access.mode, true);
+        CO_TRY(commit.xattrs, co_await xattrsOf(metadata, was));
+        std::erase_if(commit.xattrs, [](const shard::Xattr& xattr) { return xattr.name == "security.capability"; });
+    } else {
+        CO_TRY(access, co_await accessIn(metadata, commit.dir, creator, S_IFREG));
+        commit.xattrs = access.acls;
+    }
+    commit.mode = access.mode & 07777;
+    commit.uid = access.owner.uid;
+    commit.gid = access.owner.gid;
+    co_return Ok{};
+}
+
+} // namespace
 
 Task<Result<Source::Some>> MemorySource::next() {
     Some some;
@@ -76,13 +106,15 @@ Task<Result<std::vector<Listed>>> FileSystem::listIn(InodeId dir, std::string pa
     co_return all;
 }
 
-Task<Result<Attributes>> FileSystem::mkdir(std::string path, u32 mode, Owner owner, bool parents) {
-    std::optional<MakeMissing> missing;
-    if (parents) missing = MakeMissing{mode | 0300, owner};
+Task<Result<Attributes>> FileSystem::mkdir(std::string path, Creator creator, bool parents) {
+    std::optional<Creator> missing;
+    if (parents) missing = creator;
     auto place = co_await resolve(client_.metadata, path, Follow::kLast, missing);
     if (!place) co_return place.error();
     if (!place->exists()) {
-        auto made = co_await client_.metadata.mkdir(place->dir, place->name, mode, owner);
+        const auto access = co_await accessIn(client_.metadata, place->dir, creator, S_IFDIR);
+        if (!access) co_return withPath(access.error(), place->path);
+        auto made = co_await makeDirectory(client_.metadata, place->dir, place->name, *access);
         if (made) co_return *made;
         if (made.code() != Code::Exists || !parents) co_return withPath(made.error(), place->path);
         // Somebody else made it meanwhile.
@@ -93,11 +125,11 @@ Task<Result<Attributes>> FileSystem::mkdir(std::string path, u32 mode, Owner own
     co_return withPath(taken, place->path);
 }
 
-Task<Result<>> FileSystem::rmdir(std::string path) {
+Task<Result<>> FileSystem::rmdir(std::string path, bool now) {
     CO_TRY(Place place, co_await resolveExisting(client_.metadata, path, Follow::kNotLast));
     if (!place.isDirectory()) co_return Error(Code::NotDirectory, place.path);
     if (place.name.empty()) co_return Error(Code::NotPermitted, "the root directory cannot be removed");
-    auto done = co_await client_.metadata.rmdir(place.dir, place.name);
+    auto done = co_await removeDirectory(place.dir, place.name, now);
     if (!done) co_return withPath(done.error(), place.path);
     co_return Ok{};
 }
@@ -105,7 +137,8 @@ Task<Result<>> FileSystem::rmdir(std::string path) {
 Task<Result<>> FileSystem::unlink(std::string path, bool now) {
     CO_TRY(Place place, co_await resolveExisting(client_.metadata, path, Follow::kNotLast));
     if (place.isDirectory()) co_return Error(Code::IsDirectory, place.path);
-    auto got_gone = co_await client_.metadata.unlinkEntry(place.dir, place.name, place.attributes->inode);
+    const Remover us = remover();
+    auto got_gone = co_await client_.metadata.unlinkEntry(place.dir, place.name, place.attributes->inode, false, us);
     if (!got_gone) co_return withPath(got_gone.error(), place.path);
     auto gone = std::move(*got_gone);
     if (now) {
@@ -137,7 +170,10 @@ Task<Result<>> FileSystem::link(std::string existing, std::string path) {
 Task<Result<Attributes>> FileSystem::symlink(std::string target, std::string path, Owner owner) {
     CO_TRY(Place place, co_await resolve(client_.metadata, path, Follow::kNotLast));
     if (place.exists()) co_return withPath(Error::exists(place.attributes->inode), place.path);
-    auto got_made = co_await client_.metadata.symlink(place.dir, place.name, target, owner);
+    const Creator creator{owner};
+    const auto access = co_await accessIn(client_.metadata, place.dir, creator, S_IFLNK);
+    if (!access) co_return withPath(access.error(), place.path);
+    auto got_made = co_await client_.metadata.symlink(place.dir, place.name, target, access->owner);
     if (!got_made) co_return withPath(got_made.error(), place.path);
     Attributes made = std::move(*got_made);
     co_return made;
@@ -200,6 +236,8 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
     commit.atime = options.atime.value_or(Wall{});
     commit.mtime = options.mtime.value_or(Wall{});
     commit.xattrs = std::move(options.xattrs);
+    // Only now, because somebody may have made the file private while the bytes came.
+    if (options.creator) { CO_TRY_OK(co_await setAccess(client_.metadata, *options.creator, commit)); }
     for (;;) {
         CO_TRY(commit.content, co_await writer.finish());
         commit.reservation = writer.reservation();
@@ -253,6 +291,7 @@ Task<Result<Attributes>> FileSystem::copyFile(std::string from, std::string to, 
     options.owner = owner;
     options.atime = a.atime;
     options.mtime = a.mtime;
+    CO_TRY(options.xattrs, co_await xattrsOf(client_.metadata, a));
     ReaderSource source(*reader);
     auto made = co_await putFile(to, std::move(options), source);
     co_return made;

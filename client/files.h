@@ -70,6 +70,9 @@ struct PutOptions {
     std::optional<Wall> atime, mtime;
     bool replace = true; // false: Exists if the name is taken
     std::vector<shard::Xattr> xattrs;
+    // In place of mode, owner and xattrs: what the shell's `>` does for this user. A new file inherits from its directory, and
+    // one that replaces another keeps that one's owner, mode and extended attributes.
+    std::optional<Creator> creator;
 };
 struct Listed {
     std::string name;
@@ -89,8 +92,11 @@ public:
     Task<Result<std::vector<Listed>>> listIn(InodeId dir, std::string path);
 
     // mkdir; with `parents` missing ones on the way are made, and one that exists is fine.
-    Task<Result<Attributes>> mkdir(std::string path, u32 mode, Owner owner, bool parents = false);
-    Task<Result<>> rmdir(std::string path);
+    Task<Result<Attributes>> mkdir(std::string path, Creator creator, bool parents = false);
+    Task<Result<Attributes>> mkdir(std::string path, u32 mode, Owner owner, bool parents = false) {
+        return mkdir(std::move(path), Creator{owner, mode}, parents);
+    }
+    Task<Result<>> rmdir(std::string path, bool now = false);
     // Not a directory. `now`: skips retention.
     Task<Result<>> unlink(std::string path, bool now = false);
     // Whatever it is, with all that is below. How many names were removed. `progress` may be null.
@@ -115,11 +121,8 @@ public:
 
     Task<Result<FsSpace>> space();
 
+    // undelete.h restores them.
     Task<Result<std::vector<Version>>> versions(std::string path);
-    // A removed name comes back, as `to` (empty: the same path). The newest one, or that of `until`.
-    Task<Result<>> undelete(std::string path, std::string to = {}, Wall until = {});
-    // A directory with all that was in it when it was removed.
-    Task<Result<u64>> undeleteTree(std::string path, std::string to = {});
     // Ends the retention of everything that the name was.
     Task<Result<u64>> purge(std::string path);
 
@@ -138,15 +141,11 @@ private:
                          bool lane);
     Task<Result<>> removeDirectory(InodeId dir, std::string name, bool now);
     Task<Result<Attributes>> fill(FileWriter& writer, InodeId dir, std::string name, PutOptions options, Source& source);
-    struct Undeleting;
+    Remover remover() const { return client_.metadata.remover(0, "skua"); }
     struct Subdirectory {
         std::string name;
         InodeId inode;
     };
-    Task<> undeleteName(InodeId dir, std::string name, Wall until, InodeId inode, std::string path, Undeleting& undeleting,
-                        std::vector<Subdirectory>& directories);
-    Task<> undeleteBelow(InodeId dir, std::string path, Undeleting& undeleting, u32 depth, bool lane);
-    Task<Result<>> undeleteOne(Place from, Place to, Version version);
     Client& client_;
 };
 

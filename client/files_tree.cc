@@ -1,4 +1,4 @@
-// The part of FileSystem that goes down trees, and brings back what was.
+// The part of FileSystem that goes down trees, and lists and purges past versions.
 #include <algorithm>
 #include "client/files.h"
 
@@ -6,20 +6,13 @@ namespace skua::client {
 
 namespace {
 constexpr u32 kMaxDepth = 65'536; // deeper than that there is a loop
-constexpr u64 kAtOnce = 32;       // names being brought back
 constexpr u32 kPage = 1'024;      // names of a directory that are in memory
 } // namespace
 
-// What the tasks of one undelete share.
-struct FileSystem::Undeleting {
-    Semaphore permits{kAtOnce}, lanes{32}; // as of Removing
-    u64 done = 0;
-    Error error; // of one that failed; the others under way are finished
-};
-
 // The caller has acquired the permit.
 Task<> FileSystem::removeName(InodeId dir, std::string name, InodeId inode, std::string path, Removing& removing) {
-    auto gone = co_await client_.metadata.unlinkEntry(dir, name, inode);
+    const Remover us = remover();
+    auto gone = co_await client_.metadata.unlinkEntry(dir, name, inode, false, us);
     if (gone && removing.now) {
         auto purged = co_await client_.metadata.purgeEntry(dir, name, gone->until);
         if (!purged && purged.code() != Code::NotFound && removing.error.code == Code::Ok)
@@ -36,7 +29,8 @@ Task<> FileSystem::removeName(InodeId dir, std::string name, InodeId inode, std:
 }
 
 Task<Result<>> FileSystem::removeDirectory(InodeId dir, std::string name, bool now) {
-    CO_TRY_OK(co_await client_.metadata.rmdir(dir, name));
+    const Remover us = remover();
+    CO_TRY_OK(co_await client_.metadata.rmdir(dir, name, us));
     if (!now) co_return Ok{};
     CO_TRY(auto past, co_await client_.metadata.versions(dir, name));
     for (auto& v : past)
@@ -137,121 +131,6 @@ Task<Result<std::vector<Version>>> FileSystem::versions(std::string path) {
     auto all = co_await client_.metadata.versions(place.dir, place.name);
     if (!all) co_return withPath(all.error(), place.path);
     co_return all;
-}
-
-Task<Result<>> FileSystem::undeleteOne(Place from, Place to, Version version) {
-    Metadata& metadata = client_.metadata;
-    if (to.dir == from.dir || version.directory) {
-        auto back = co_await metadata.undelete(from.dir, from.name, version.until, version.inode, to.dir, to.name);
-        if (!back) co_return withPath(back.error(), to.path);
-        co_return Ok{};
-    }
-    // A file comes back where it was; under a name that nobody has, then it moves.
-    const std::string between = ".undelete-" + std::to_string(version.until.value);
-    auto back = co_await metadata.undelete(from.dir, from.name, version.until, version.inode, from.dir, between);
-    if (!back) co_return withPath(back.error(), from.path);
-    RenameFlags flags;
-    flags.no_replace = true;
-    auto moved = co_await metadata.rename(from.dir, between, to.dir, to.name, version.inode, flags);
-    if (!moved) co_return withPath(moved.error(), joinPath(parentOf(from.path), between) + " -> " + to.path);
-    co_return Ok{};
-}
-
-Task<Result<>> FileSystem::undelete(std::string path, std::string to, Wall until) {
-    CO_TRY(Place place, co_await resolve(client_.metadata, path, Follow::kNotLast));
-    if (place.name.empty()) co_return Error(Code::Invalid, "the root directory has no past versions");
-    auto all = co_await client_.metadata.versions(place.dir, place.name);
-    if (!all) co_return withPath(all.error(), place.path);
-    for (const Version& v : *all) {
-        if (until.value != 0 && v.until != until) continue;
-        if (v.kind == Version::Kind::kContent) {
-            // Without a time, a removed name is meant, not an earlier content.
-            if (until.value == 0) continue;
-            auto restored = co_await client_.metadata.restoreContent(v.inode, v.until);
-            if (!restored) co_return withPath(restored.error(), place.path);
-            co_return Ok{};
-        }
-        Place target = place;
-        if (!to.empty()) {
-            CO_TRY(target, co_await resolve(client_.metadata, to, Follow::kNotLast));
-            if (target.isDirectory() && target.dir.none()) co_return Error(Code::Exists, target.path);
-        }
-        if (target.exists()) co_return withPath(Error::exists(target.attributes->inode), target.path);
-        auto back = co_await undeleteOne(place, target, v);
-        co_return back;
-    }
-    co_return Error(Code::NotFound, place.path + " has no such past version; `skua versions` lists them");
-}
-
-Task<Result<u64>> FileSystem::undeleteTree(std::string path, std::string to) {
-    const Wall newest;
-    CO_TRY_OK(co_await undelete(path, to, newest));
-    const std::string now = to.empty() ? path : to;
-    CO_TRY(Place place, co_await resolveExisting(client_.metadata, now, Follow::kNotLast));
-    if (!place.isDirectory()) co_return 1;
-    Undeleting undeleting;
-    const InodeId inode = place.attributes->inode;
-    co_await undeleteBelow(inode, place.path, undeleting, 0, false);
-    if (undeleting.error.code != Code::Ok) co_return undeleting.error;
-    co_return undeleting.done + 1;
-}
-
-// One name of a directory comes back. The caller has acquired the permit. `directories` gets it if it is one.
-Task<> FileSystem::undeleteName(InodeId dir, std::string name, Wall until, InodeId inode, std::string path,
-                                Undeleting& undeleting, std::vector<Subdirectory>& directories) {
-    auto back = co_await client_.metadata.undelete(dir, name, until, inode, dir, name);
-    undeleting.permits.release();
-    // Taken meanwhile, or purged: what is there now stays.
-    if (back) undeleting.done++;
-    if (back && inode.isDirectory()) directories.push_back({std::move(name), inode});
-    if (!back && back.code() != Code::Exists && back.code() != Code::NotFound) undeleting.error = withPath(back.error(), path);
-    co_return Ok{};
-}
-
-// Of each name that is free now, what it named last; of directories with what was in them. The past is read a page at a time:
-// all that a name was stands together in it, the newest first.
-Task<> FileSystem::undeleteBelow(InodeId dir, std::string path, Undeleting& undeleting, u32 depth, bool lane) {
-    if (depth > kMaxDepth) undeleting.error = Error(Code::TooLarge, path + ": directories are nested too deeply");
-    shard::ListPast request;
-    request.dir = dir;
-    request.limit = kPage;
-    for (bool end = false; !end && undeleting.error.code == Code::Ok;) {
-        std::vector<Subdirectory> directories;
-        {
-            auto some = co_await client_.metadata.caller().query(groupOf(dir.shard()), request);
-            if (!some) {
-                undeleting.error = withPath(some.error(), path);
-                break;
-            }
-            end = some->end || some->entries.empty();
-            TaskGroup names;
-            for (auto& e : some->entries) {
-                const bool older = e.name == request.after_name;
-                request.after_name = e.name;
-                request.after_until = e.until;
-                if (older) continue;
-                auto permit = undeleting.permits.acquire();
-                co_await permit;
-                names.spawn(undeleteName(dir, e.name, e.until, e.inode, joinPath(path, e.name), undeleting, directories));
-            }
-            co_await names.all();
-        }
-        TaskGroup trees;
-        for (const Subdirectory& d : directories) {
-            if (undeleting.error.code != Code::Ok) break;
-            const std::string below = joinPath(path, d.name);
-            if (undeleting.lanes.free() > 0) {
-                auto beside = undeleting.lanes.acquire();
-                co_await beside;
-                trees.spawn(undeleteBelow(d.inode, below, undeleting, depth + 1, true));
-            } else {
-                co_await undeleteBelow(d.inode, below, undeleting, depth + 1, false);
-            }
-        }
-        co_await trees.all();
-    }
-    if (lane) undeleting.lanes.release();
-    co_return Ok{};
 }
 
 Task<Result<u64>> FileSystem::purge(std::string path) {

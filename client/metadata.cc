@@ -9,7 +9,8 @@ namespace skua::client {
 
 Metadata::Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, ClientId client, Random random,
                    net::CallerLimits limits)
-    : clock_(clock),
+    : salt_(client.value),
+      clock_(clock),
       cluster_(cluster),
       caller_(clock, transport, cluster, client, random, limits),
       reservations_(clock, caller_),

@@ -56,6 +56,8 @@ public:
     FileLocks& locks() { return locks_; }
     Quotas& quotas() { return quotas_; }
     Spread& spread() { return spread_; }
+    // Stands for this process of the client's machine in past versions.
+    Remover remover(u32 pid, std::string program) const { return {salt_ ^ pid, std::move(program)}; }
 
     // --- reads -----------------------------------------------------------------------------------------
     Task<Result<Entry>> lookup(InodeId dir, std::string name); // attributes from wherever they live
@@ -77,10 +79,11 @@ public:
 
     // --- names -----------------------------------------------------------------------------------------
     Task<Result<Attributes>> mkdir(InodeId dir, std::string name, u32 mode, Owner owner);
-    Task<Result<>> rmdir(InodeId dir, std::string name);
+    Task<Result<>> rmdir(InodeId dir, std::string name, Remover remover = {});
     Task<Result<InodeId>> unlink(InodeId dir, std::string name, InodeId expected = {}, bool hold = false);
     // The same, with the time that names the past entry.
-    Task<Result<shard::Unlink::Reply>> unlinkEntry(InodeId dir, std::string name, InodeId expected = {}, bool hold = false);
+    Task<Result<shard::Unlink::Reply>> unlinkEntry(InodeId dir, std::string name, InodeId expected = {}, bool hold = false,
+                                                   Remover remover = {});
     // `moved` may be none (then it is looked up). The replaced inode, if there was one.
     Task<Result<InodeId>> rename(InodeId from_dir, std::string from_name, InodeId to_dir, std::string to_name, InodeId moved,
                                  RenameFlags flags = {});
@@ -146,6 +149,7 @@ private:
         Monotonic at;
         bool doubted = false;
     };
+    const u64 salt_; // differs between clients
     Clock& clock_;
     Cluster& cluster_;
     net::GroupCaller caller_;

@@ -67,23 +67,31 @@ Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode
     co_return reply.made;
 }
 
-Task<Result<>> Metadata::rmdir(InodeId dir, std::string name) {
+Task<Result<>> Metadata::rmdir(InodeId dir, std::string name, Remover remover) {
     CO_TRY_OK(checkName(name));
+    if (spread_.level() < kRemoversLevel) remover = {};
     if (spread_.mayUseShards()) {
-        shard::RemoveDirHere here{dir, name};
+        shard::RemoveDirHere here{dir, name, remover};
         auto removed = co_await leases_.mutate(groupOf(dir.shard()), here);
         if (removed) co_return Ok{};
         if (removed.code() != Code::NotSupported) co_return removed.error();
     }
-    cdc::RemoveDir request{dir, name};
+    cdc::RemoveDir request{dir, name, remover};
     CO_TRY_OK(co_await leases_.mutate(kCoordinatorGroup, request));
     co_return Ok{};
 }
 
-Task<Result<shard::Unlink::Reply>> Metadata::unlinkEntry(InodeId dir, std::string name, InodeId expected, bool hold) {
+Task<Result<shard::Unlink::Reply>> Metadata::unlinkEntry(InodeId dir, std::string name, InodeId expected, bool hold,
+                                                         Remover remover) {
     CO_TRY_OK(checkName(name));
-    shard::Unlink request{dir, name, expected, hold};
+    // A client that has just started does not know the level, and tries. It has no lease yet, so a refusal costs no batch.
+    if (const u32 level = spread_.level(); level != 0 && level < kRemoversLevel) remover = {};
+    shard::Unlink request{dir, name, expected, hold, remover};
     auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
+    if (reply.code() == Code::NotSupported && remover.process != 0) {
+        request.remover = {};
+        reply = co_await leases_.mutate(groupOf(dir.shard()), request);
+    }
     co_return reply;
 }
 

@@ -1,5 +1,6 @@
 #include "client/path.h"
 
+#include <sys/stat.h>
 #include <deque>
 #include "client/client.h"
 #include "core/data/names.h"
@@ -62,7 +63,7 @@ bool meansDirectory(std::string_view path) {
 
 } // namespace
 
-Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow, std::optional<MakeMissing> make) {
+Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow, std::optional<Creator> make) {
     auto split = splitPath(path);
     if (!split) co_return withPath(split.error(), path);
     std::deque<std::string> left(split->begin(), split->end());
@@ -91,7 +92,10 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
                 co_return place;
             }
             if (entry.code() != Code::NotFound || !make) co_return withPath(entry.error(), joinPath(textOf(way), name));
-            auto made = co_await metadata.mkdir(dir, name, make->mode, make->owner);
+            auto access = co_await accessIn(metadata, dir, *make, S_IFDIR);
+            if (!access) co_return withPath(access.error(), textOf(way));
+            access->mode |= 0300;
+            auto made = co_await makeDirectory(metadata, dir, name, *access);
             if (!made && made.code() != Code::Exists) co_return withPath(made.error(), joinPath(textOf(way), name));
             left.push_front(name); // it is there now, by us or somebody else
             continue;

@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <vector>
+#include "client/access.h"
 #include "client/metadata.h"
 
 namespace skua::client {
@@ -25,13 +26,8 @@ struct Place {
     bool isDirectory() const { return attributes && attributes->inode.isDirectory(); }
 };
 
-// Directories on the way that are missing are made so.
-struct MakeMissing {
-    u32 mode = 0755;
-    Owner owner;
-};
-// NotFound if a directory on the way is missing, unless `make` says to make it; a missing last name is no error.
-Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow, std::optional<MakeMissing> make = {});
+// NotFound if a directory on the way is missing, unless `make` says for whom to make it; a missing last name is no error.
+Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow, std::optional<Creator> make = {});
 // As resolve(), but NotFound if it does not exist.
 Task<Result<Place>> resolveExisting(Metadata& metadata, std::string path, Follow follow);
 

@@ -16,18 +16,21 @@ bool isCrowded(const std::vector<u64>& inodes, ShardId shard) {
     return inodes[shard.value] > mean + mean / 4 + kAnyway;
 }
 
-bool Spread::mayUseShards() {
-    if (hasLevel_ || askingLevel_ || (levelAt_.value != 0 && clock_.now().value < levelAt_.value + kLevelEvery)) return hasLevel_;
+bool Spread::mayUseShards() { return level() >= shard::MakeDirHere::kSince; }
+
+u32 Spread::level() {
+    if (level_ >= kLevel || askingLevel_ || (levelAt_.value != 0 && clock_.now().value < levelAt_.value + kLevelEvery))
+        return level_;
     levelAt_ = clock_.now();
     askingLevel_ = true;
     tasks_.spawn(askLevel());
-    return hasLevel_;
+    return level_;
 }
 
 Task<> Spread::askLevel() {
     const registry::GetLevels ask;
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
-    hasLevel_ = levels && levels->ready >= shard::MakeDirHere::kSince;
+    if (levels) level_ = levels->ready;
     askingLevel_ = false;
     co_return Ok{};
 }

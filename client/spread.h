@@ -18,6 +18,8 @@ public:
     bool stays(InodeId dir);
     // Shards may make and remove directories without the coordinator: the cluster has that level. Asked in the background.
     bool mayUseShards();
+    // The level that all groups have reached, as far as this client has heard; 0: it has not heard yet. Asked in the background.
+    u32 level();
     Task<> stopped();
 
 private:
@@ -29,7 +31,8 @@ private:
     net::GroupCaller& caller_;
     std::vector<u64> inodes_; // by shard, as counted last
     Monotonic countedAt_, levelAt_;
-    bool hasLevel_ = false, askingLevel_ = false;
+    u32 level_ = 0;
+    bool askingLevel_ = false;
     TaskGroup tasks_;
 };
 

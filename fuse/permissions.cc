@@ -6,6 +6,9 @@
 
 namespace skua::fuse {
 
+using client::Acl;
+using client::kAccessAcl;
+
 namespace {
 
 std::string& placeOf(Node::Acls& acls, const std::string& name) { return name == kAccessAcl ? acls.access : acls.defaults; }
@@ -97,32 +100,13 @@ Task<Result<>> setAcl(Mount& mount, NodePtr node, std::string name, std::string 
 }
 
 Task<Result<Inherited>> inherit(Mount& mount, NodePtr dir, Caller caller, u32 mode) {
-    Inherited is{{caller.uid, caller.gid}, mode & 07777, {}};
-    if (dir->attributes.mode & S_ISGID) {
-        is.owner.gid = dir->attributes.gid;
-        if (S_ISDIR(mode)) is.mode |= S_ISGID;
-    }
     Node::Acls acls;
     if (mount.options.acl && !S_ISLNK(mode)) { CO_TRY(acls, co_await aclsOf(mount, dir)); }
-    std::optional<Acl> acl = Acl::parse(acls.defaults);
-    is.mode &= acl ? 07000 | acl->mode() : ~caller.umask;
-    if (!acl) co_return is;
-    if (S_ISDIR(mode)) is.acls.push_back({kDefaultAcl, {acls.defaults}});
-    acl->setMode(is.mode);
-    if (acl->saysMoreThanMode()) is.acls.push_back({kAccessAcl, {acl->bytes()}});
-    co_return is;
+    co_return client::inheritFrom(dir->attributes, acls.defaults, {caller.uid, caller.gid}, mode, caller.umask);
 }
 
 Task<Result<Attributes>> passOn(Mount& mount, const Inherited& inherited, Attributes made) {
-    if (inherited.acls.empty()) co_return made;
-    for (const shard::Xattr& acl : inherited.acls) {
-        CO_TRY_OK(co_await mount.client.metadata.setXattr(made.inode, acl.name, acl.value.value, shard::XattrMode::kAny));
-    }
-    shard::SetAttr set;
-    set.inode = made.inode;
-    set.mode = inherited.mode;
-    auto done = co_await mount.client.metadata.setAttr(set);
-    co_return done;
+    return client::passOn(mount.client.metadata, inherited, made);
 }
 
 } // namespace skua::fuse

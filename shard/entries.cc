@@ -25,10 +25,14 @@ void loses(Dir& dir, InodeId target) {
 }
 
 // What `name` named until now. A directory was pinned by CloseDir; anything else loses a link for a pin.
-void toPast(Context& ctx, const Dir& dir, const std::string& name, InodeId target, ClientId hold) {
+void toPast(Context& ctx, const Dir& dir, const std::string& name, const Entry& entry, ClientId hold, bool replaced,
+            const Remover& remover) {
+    const InodeId target = entry.target;
     const auto fate = expiry::fateOf(ctx, dir.row.directory->resolved);
     PastEntryRow past;
     past.target = target;
+    if (ctx.now.level >= kRemoversLevel)
+        past.ending = {entry.edge, ctx.decided, replaced, {remover.process, remover.program.substr(0, kMaxProgramName)}};
     past.purge = fate.purge;
     past.not_before = fate.not_before;
     past.filed = expiry::file(ctx, Due::at(fate.purge), ExpiryKind::kPastEntry, dir.id.value, ctx.now.wall.value, name);
@@ -41,7 +45,7 @@ void setOver(Context& ctx, Dir& dir, const EntryKey& key, const std::optional<En
              ClientId hold) {
     if (there && !there->target.none()) {
         loses(dir, there->target);
-        if (past) toPast(ctx, dir, key.name, there->target, hold);
+        if (past) toPast(ctx, dir, key.name, *there, hold, /*replaced=*/true, {});
     }
     Entries::put(ctx.rows, key, {target, ctx.now.wall, TxnId{}});
     gains(dir, target);
@@ -103,7 +107,7 @@ Result<> set(Context& ctx, Dir& dir, const std::string& name, InodeId target, bo
     return Ok{};
 }
 
-Result<> remove(Context& ctx, Dir& dir, const std::string& name, bool past, ClientId hold, TxnId txn) {
+Result<> remove(Context& ctx, Dir& dir, const std::string& name, bool past, ClientId hold, TxnId txn, const Remover& remover) {
     TRY_OK(checkName(name));
     const auto key = keyOf(dir.id, name);
     const auto there = Entries::get(ctx.rows, key);
@@ -112,7 +116,7 @@ Result<> remove(Context& ctx, Dir& dir, const std::string& name, bool past, Clie
     Entries::erase(ctx.rows, key);
     loses(dir, there->target);
     touch(ctx, dir);
-    if (past) toPast(ctx, dir, name, there->target, hold);
+    if (past) toPast(ctx, dir, name, *there, hold, /*replaced=*/false, remover);
     return Ok{};
 }
 

@@ -39,7 +39,8 @@ Result<> add(Context&, InodeId dir, const std::string& name, InodeId target);
 // a link. Any lock on it ends.
 Result<> set(Context&, Dir&, const std::string& name, InodeId target, bool past, ClientId hold = {}, TxnId txn = {});
 // The name goes. NotFound if it names nothing.
-Result<> remove(Context&, Dir&, const std::string& name, bool past, ClientId hold = {}, TxnId txn = {});
+Result<> remove(Context&, Dir&, const std::string& name, bool past, ClientId hold = {}, TxnId txn = {},
+                const Remover& remover = {});
 void store(Context&, const Dir&); // call once after the changes
 
 // CommitFile's replace: what was there becomes past and the name names `target`. Returns the old target or 0.

@@ -4,6 +4,7 @@
 #include <optional>
 #include "core/base/message.h"
 #include "core/base/result.h"
+#include "core/data/remover.h"
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
 
@@ -43,13 +44,23 @@ struct DirEntry {
     std::optional<Attributes> attributes; // where the inode lives in this shard
     FIELDS(cookie, name, inode, attributes)
 };
+// How a name came to an end. Shards keep this from level 6 on.
+struct Ending {
+    Wall since;            // when the name began to name the inode; 0: unknown
+    Wall decided;          // in a batch, whose entries all have one time: when the client decided it, by its own clock
+    bool replaced = false; // the name went on to name another inode
+    Remover remover;
+    FIELDS(since, decided, replaced, remover)
+};
 struct PastEntry {
     std::string name;
     Wall until; // when the name stopped naming it: with the name, its identity
     InodeId inode;
     Wall purge; // when retention ends
     std::optional<Attributes> attributes;
-    FIELDS(name, until, inode, purge, attributes)
+    Ending ending{}; // only if ListPast asks for it
+    FIELDS(name, until, inode, purge, attributes, ending)
+    GROWN(6, 5)
 };
 struct PastContent {
     Wall until;

@@ -246,7 +246,9 @@ struct RemoveDirHere {
     SINCE(4)
     InodeId dir;
     std::string name;
-    FIELDS(dir, name)
+    Remover remover{};
+    FIELDS(dir, name, remover)
+    GROWN(6, 2)
     struct Reply {
         InodeId removed;
         FIELDS(removed)
@@ -258,7 +260,9 @@ struct Unlink {
     std::string name;
     InodeId expected;  // if not 0 and another is there: NotFound
     bool hold = false; // the client has it open
-    FIELDS(dir, name, expected, hold)
+    Remover remover{};
+    FIELDS(dir, name, expected, hold, remover)
+    GROWN(6, 4)
     struct Reply {
         InodeId inode;
         Wall until; // names the past entry
@@ -534,7 +538,7 @@ using Request =
                  LinkHere, MakeDirHere, RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock,
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
-                 ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks>;
+                 ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast>;
 
 // Format's config.
 struct ShardConfig {

@@ -132,6 +132,14 @@ struct PastContents {
         FIELDS(contents)
     };
 };
+// Open of a past content. The attributes are the file's, with the size and mtime of that content.
+struct OpenPast {
+    MESSAGE(38, OpenPast)
+    InodeId inode;
+    Wall until;
+    FIELDS(inode, until)
+    using Reply = Open::Reply;
+};
 // All past entries of a directory, by name hash then newest first; `after` is the last one seen.
 struct ListPast {
     MESSAGE(12, ListPast)
@@ -139,7 +147,9 @@ struct ListPast {
     std::string after_name; // empty: from the start
     Wall after_until;
     u32 limit = 0;
-    FIELDS(dir, after_name, after_until, limit)
+    bool endings = false; // fill in PastEntry::ending, which clients of earlier levels cannot read
+    FIELDS(dir, after_name, after_until, limit, endings)
+    GROWN(6, 4)
     struct Reply {
         std::vector<PastEntry> entries;
         bool end = false;

@@ -155,7 +155,9 @@ struct PastEntryRow {
     Age not_before; // whatever the retention
     Due filed;      // where its expiry row is
     TxnId lock;     // a transaction brings it back: it has no expiry row
-    FIELDS(target, purge, not_before, filed, lock)
+    Ending ending{};
+    FIELDS(target, purge, not_before, filed, lock, ending)
+    GROWN(6, 5)
 };
 struct PastEntryKey {
     InodeId dir;

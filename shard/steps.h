@@ -5,6 +5,7 @@
 #include <string>
 #include <variant>
 #include "core/base/message.h"
+#include "core/data/remover.h"
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
 
@@ -80,7 +81,9 @@ struct RemoveEntry {
     std::string name;
     bool past = false;
     InodeId target; // another one there now: ours is gone already; none: any
-    FIELDS(dir, name, past, target)
+    Remover remover{};
+    FIELDS(dir, name, past, target, remover)
+    GROWN(6, 4)
     using Reply = Done;
 };
 struct SetEntry {

@@ -30,6 +30,7 @@ Next Script<RemoveDir>::forward(const Txn& t, const RemoveDir& op) {
             remove.name = op.name;
             remove.past = true;
             remove.target = t.there_a;
+            remove.remover = op.remover;
             return Send{op.dir.shard(), remove};
         }
         default: return Finish{};

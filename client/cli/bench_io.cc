@@ -117,6 +117,8 @@ void addBenchIo(Commands& all) {
             for (const std::string& name : o->workloads)
                 if (name != "sequential" && name != "random" && name != "small" && name != "mixed")
                     return usage("--workload takes sequential, random, small or mixed");
+            if (o->small_kib != IoFlags().small_kib && !o->workloads.empty() && std::ranges::count(o->workloads, "small") == 0)
+                return usage("--small-kib is only for the workload small");
             auto path = remotePath(o->path);
             if (!path) return usage("--path: " + path.error().detail);
             o->path = *path;

@@ -15,6 +15,7 @@ struct MetaFlags {
     double seconds = 3;
     u64 count = 0; // 0: by time
     u32 dirs = 1;
+    const Flags* given = nullptr;
     bool keep = false, json = false;
 };
 
@@ -143,8 +144,11 @@ void addBenchMeta(Commands& all) {
             if (o->in_flight < 1 || o->in_flight > 1024) return usage("--in-flight takes 1 to 1024");
             if (o->dirs < 1 || o->dirs > 65'536) return usage("--dirs takes 1 to 65536");
             if (o->size > 1u << 20) return usage("--size takes at most 1 MiB");
+            if (o->given->given("--size") && o->op != "create") return usage("--size is only for --op create");
+            if (o->given->given("--seconds") && o->count > 0) return usage("use --seconds or --count, not both");
             return withClientCode(all.settings, [&](Client& client) { return benchMeta(client, *o); });
         });
+    o->given = &f;
     f.option("--op", o->op, "Operation: create, mkdir, stat, rename or unlink");
     f.option("--in-flight", o->in_flight, "Number of operations at the same time");
     f.option("--size", o->size, kInBytes, "Size of created files, bytes");

@@ -11,7 +11,7 @@ namespace {
 
 Task<Result<>> chmod(Client& client, std::string path, std::string text, bool recursive) {
     const auto change = [text](const Walked& w) -> std::optional<shard::SetAttr> {
-        const auto mode = applyMode(text, w.attributes.mode); // it was checked
+        const auto mode = applyMode(text, w.attributes.mode, ourUmask()); // it was checked
         if (!mode || (w.depth > 0 && modeText(w.attributes.mode)[0] == 'l')) return std::nullopt;
         shard::SetAttr set;
         set.inode = w.attributes.inode;

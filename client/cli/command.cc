@@ -10,6 +10,7 @@
 #include <cstring>
 #include <ctime>
 #include <nlohmann/json.hpp>
+#include "client/cli/mount_path.h"
 
 namespace skua::cli {
 
@@ -83,7 +84,7 @@ std::string told(const Error& error) {
     return vague || last.starts_with(text(error.code)) ? error.detail : error.message();
 }
 
-int fail(const Error& error) { return fail(told(error)); }
+int fail(const Error& error) { return fail(told(error) + (error.code == Code::NotFound ? mountPointAdvice(error.detail) : "")); }
 int usage(const std::string& message) {
     std::fprintf(stderr, "skua: %s\n", oneLine(message).c_str());
     return kUsage;

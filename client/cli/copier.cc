@@ -8,6 +8,7 @@
 #include <cstring>
 #include "client/cli/copy_out.h"
 #include "client/cli/local_source.h"
+#include "client/cli/modes.h"
 
 namespace skua::cli {
 
@@ -31,7 +32,7 @@ Copier::Copier(client::Process& process, CopyOptions options)
       options_(options),
       progress_(process.ring()),
       buffers_(kLocalBuffer, 8),
-      jobs_(std::clamp<u64>(options.jobs, 1, 256)),
+      jobs_(options.jobs),
       lanes_(kLanes),
       root_(geteuid() == 0) {}
 
@@ -42,13 +43,14 @@ void Copier::failed(const Error& error) {
     if (error.code == Code::Unavailable || error.code == Code::NoSpace || error.code == Code::OverQuota) hopeless_ = true;
 }
 
-client::Owner Copier::ownerOf(u32 uid, u32 gid) const {
-    client::Owner owner = ourOwner();
-    if (root_) {
-        owner.uid = uid;
-        owner.gid = gid;
-    }
-    return owner;
+void Copier::Job::takeSource(const struct stat& st) {
+    attributes = attributesOf(st);
+    identity = {st.st_dev, st.st_ino};
+}
+
+void Copier::Job::takeSource(const Attributes& a) {
+    attributes = a;
+    identity = {~u64{0}, a.inode.value};
 }
 
 // As cp(1): an existing directory as the target is where the sources go, by their names.
@@ -77,7 +79,8 @@ Task<bool> Copier::run(std::vector<std::string> sources, std::string target) {
             const std::string name = source == "-" ? "stdin" : baseName(isRemote(source) ? source.substr(5) : source);
             const std::string to = into && !name.empty() ? client::joinPath(base, name) : base;
             const std::string whole = isRemote(target) ? "skua:" + to : to;
-            co_await one(source, whole);
+            const auto started = co_await one(source, whole);
+            if (!started) failed(started.error());
         }
     }
     co_await tasks_.all();
@@ -86,171 +89,129 @@ Task<bool> Copier::run(std::vector<std::string> sources, std::string target) {
     co_return failures_.empty();
 }
 
-Task<> Copier::one(std::string source, std::string target) {
-    if (isRemote(source)) co_await oneFrom(source, target);
-    else if (!isRemote(target))
-        failed(
-            fmt::format("{} and {} are both local files; write skua:/path for a path in SkuaFS, or use cp(1)", source, target));
-    else if (source == "-") co_await fromStdin(target.substr(5));
-    else co_await oneIn(source, target.substr(5));
+Task<Result<>> Copier::one(std::string source, std::string target) {
+    if (source == "-") co_return co_await fromStdin(target.substr(5));
+    Job job;
+    job.top = true;
+    job.source = source;
+    job.target = target;
+    if (isRemote(source)) {
+        const auto follow = options_.recursive ? client::Follow::kNotLast : client::Follow::kLast;
+        CO_TRY(const std::string path, remotePath(source));
+        CO_TRY(const client::Place place, co_await client::resolveExisting(client_.metadata, path, follow));
+        job.source = place.path;
+        job.takeSource(*place.attributes);
+    } else {
+        struct stat st;
+        if ((options_.recursive ? lstat(source.c_str(), &st) : stat(source.c_str(), &st)) != 0) {
+            failed(source + ": " + std::strerror(errno));
+            co_return Ok{};
+        }
+        job.takeSource(st);
+    }
+    const bool directory = S_ISDIR(job.attributes.mode);
+    std::string refusal;
+    if (isRemote(target)) {
+        const std::string path = target.substr(5);
+        CO_TRY(const client::Place place, co_await client::resolve(client_.metadata, path, client::Follow::kLast));
+        job.target = place.path;
+        job.dir = place.name.empty() ? kRoot : place.dir;
+        job.name = place.name;
+        job.there = place.attributes;
+        const bool same = job.fromSkua() && place.exists() && place.attributes->inode == job.attributes.inode;
+        if (job.fromSkua() && directory && (same || job.target.starts_with(client::joinPath(job.source, ""))))
+            refusal = fmt::format("{} cannot be copied into itself ({})", source, target);
+        else if (same) refusal = source + " and " + target + " are the same file";
+    }
+    if (directory && target == "-") refusal = source + " is a directory, which cannot go to standard output";
+    if (directory && !options_.recursive) refusal = source + " is a directory; use -r to copy it";
+    if (!refusal.empty()) {
+        failed(refusal);
+    } else if (directory) {
+        co_await tree(job, 0, false);
+    } else {
+        progress_.bytes_total += job.attributes.size;
+        co_await jobs_.acquire();
+        tasks_.spawn(file(job));
+    }
     co_return Ok{};
 }
 
-Task<> Copier::fromStdin(std::string target) {
+Task<Result<>> Copier::fromStdin(std::string target) {
     LocalSource source(process_.ring(), buffers_, 0, options_.verify);
     source.counter = &progress_.bytes;
     client::PutOptions put;
-    put.owner = ourOwner();
+    put.creator = ourCreator();
     auto made = co_await fs_.putFile(target, put, source);
     co_await source.close();
-    if (!made) failed(made.error());
-    else progress_.files++;
-    if (made && options_.verify) {
-        auto same = co_await checkRemote(made->inode, target, source.sum.value());
-        if (!same) failed(same.error());
-    }
+    CO_TRY_OK(made);
+    progress_.files++;
+    if (options_.verify) { CO_TRY_OK(co_await checkRemote(made->inode, target, source.sum.value())); }
     co_return Ok{};
 }
 
-Task<> Copier::oneIn(std::string local, std::string target) {
+Task<Result<Traits>> Copier::traitsOf(Job job) {
+    if (!job.fromSkua()) co_return localTraits(job.source, job.attributes);
+    auto xattrs = co_await client::xattrsOf(client_.metadata, job.attributes);
+    if (!xattrs) co_return client::withPath(xattrs.error(), job.source);
+    co_return Traits{job.attributes, std::move(*xattrs)};
+}
+
+Task<> Copier::file(Job job) {
     struct stat st;
-    if ((options_.recursive ? lstat(local.c_str(), &st) : stat(local.c_str(), &st)) != 0) {
-        failed(local + ": " + std::strerror(errno));
-        co_return Ok{};
-    }
-    auto place = co_await client::resolve(client_.metadata, target, client::Follow::kLast);
-    if (!place) {
-        failed(place.error());
-        co_return Ok{};
-    }
-    RemoteDir dir;
-    dir.dir = place->dir;
-    dir.path = client::parentOf(place->path);
-    if (S_ISDIR(st.st_mode)) {
-        if (!options_.recursive) {
-            failed(local + " is a directory; use -r to copy it");
-            co_return Ok{};
-        }
-        InodeId inode = kRoot;
-        if (!place->name.empty()) {
-            auto made = co_await makeRemoteDir(dir, place->name, st.st_mode & 07777, ownerOf(st.st_uid, st.st_gid));
-            if (!made) {
-                failed(made.error());
-                co_return Ok{};
-            }
-            inode = *made;
-            late_.push_back({inode, "", static_cast<u32>(st.st_mode & 07777), wallOf(st.st_atim), wallOf(st.st_mtim)});
-        }
-        RemoteDir into;
-        into.dir = inode;
-        into.path = place->path;
-        co_await treeIn(local, into, 0, false);
-    } else if (S_ISREG(st.st_mode) || (!S_ISLNK(st.st_mode) && !options_.recursive)) {
-        progress_.bytes_total += static_cast<u64>(st.st_size);
-        co_await jobs_.acquire();
-        tasks_.spawn(fileIn(local, st, dir, place->name, place->attributes, true));
-    } else {
-        co_await otherIn(local, st, dir, place->name, false);
-    }
-    co_return Ok{};
-}
-
-Task<> Copier::oneFrom(std::string source, std::string target) {
-    const auto follow = options_.recursive ? client::Follow::kNotLast : client::Follow::kLast;
-    auto path = remotePath(source);
-    if (!path) {
-        failed(path.error());
-        co_return Ok{};
-    }
-    auto place = co_await client::resolveExisting(client_.metadata, *path, follow);
-    if (!place) {
-        failed(place.error());
-        co_return Ok{};
-    }
-    const Attributes a = *place->attributes;
-    const bool directory = place->isDirectory();
-    if (directory && !options_.recursive) {
-        failed(source + " is a directory; use -r to copy it");
-        co_return Ok{};
-    }
-    RemoteDir from;
-    from.dir = a.inode;
-    from.path = place->path;
-    if (!isRemote(target)) {
-        if (directory) {
-            if (::mkdir(target.c_str(), 0700) != 0 && errno != EEXIST) {
-                failed(target + ": " + std::strerror(errno));
-                co_return Ok{};
-            }
-            late_.push_back({InodeId{}, target, a.mode & 07777, a.atime, a.mtime});
-            co_await treeOut(from, target, 0, false);
-            co_return Ok{};
-        }
-        progress_.bytes_total += a.size;
-        co_await jobs_.acquire();
-        tasks_.spawn(fileOut(a, place->path, target, true));
-        co_return Ok{};
-    }
-    auto there = co_await client::resolve(client_.metadata, target.substr(5), client::Follow::kLast);
-    if (!there) {
-        failed(there.error());
-        co_return Ok{};
-    }
-    RemoteDir to;
-    to.dir = there->dir;
-    to.path = client::parentOf(there->path);
-    if (!directory) {
-        if (there->exists() && there->attributes->inode == a.inode) {
-            failed(source + " and " + target + " are the same file");
-            co_return Ok{};
-        }
-        progress_.bytes_total += a.size;
-        co_await jobs_.acquire();
-        tasks_.spawn(fileWithin(a, place->path, to, there->name, true));
-        co_return Ok{};
-    }
-    if (there->path == place->path || there->path.starts_with(place->path == "/" ? "/" : place->path + "/")) {
-        failed(fmt::format("{} cannot be copied into itself ({})", source, target));
-        co_return Ok{};
-    }
-    auto made = co_await makeRemoteDir(to, there->name, a.mode & 07777, ownerOf(a.uid, a.gid));
-    if (!made) {
-        failed(made.error());
-        co_return Ok{};
-    }
-    late_.push_back({*made, "", a.mode & 07777, a.atime, a.mtime});
-    to.dir = *made;
-    to.path = there->path;
-    co_await treeWithin(from, to, 0, false);
-    co_return Ok{};
-}
-
-Task<> Copier::finishDirs() {
-    // Deepest first, so that setting the times of what is above comes last.
-    for (std::size_t i = late_.size(); i > 0; i--) {
-        const LateTimes& l = late_[i - 1];
-        if (!l.local.empty()) {
-            const timespec times[2] = {timeOf(l.atime), timeOf(l.mtime)};
-            (void)!::utimensat(AT_FDCWD, l.local.c_str(), times, 0);
-            (void)!::chmod(l.local.c_str(), l.mode);
-        } else if (!hopeless()) {
-            co_await jobs_.acquire();
-            tasks_.spawn(finishDir(i - 1));
-        }
-    }
-    co_await tasks_.all();
-    co_return Ok{};
-}
-
-Task<> Copier::finishDir(std::size_t n) {
-    shard::SetAttr set;
-    set.inode = late_[n].inode;
-    set.atime = late_[n].atime;
-    set.mtime = late_[n].mtime;
-    auto done = co_await client_.metadata.setAttr(set);
+    if (options_.update && !job.toSkua() && (S_ISREG(job.attributes.mode) ? stat : lstat)(job.target.c_str(), &st) == 0)
+        job.there = attributesOf(st);
+    const auto done = co_await fileOrLink(std::move(job));
     if (!done) failed(done.error());
     jobs_.release();
     co_return Ok{};
+}
+
+// Later names of a source wait for the first one, which has its permit already.
+Task<Result<InodeId>> Copier::fileOrLink(Job job) {
+    const bool changed_since = options_.update && job.there && job.there->mtime > job.attributes.mtime;
+    const bool linked = job.attributes.nlink > 1 && (options_.recursive || S_ISREG(job.attributes.mode));
+    if (!linked || changed_since) co_return co_await copyUnlessCurrent(std::move(job));
+    const auto [place, is_first] = linked_.try_emplace(job.identity);
+    FirstName& first = place->second;
+    if (is_first) {
+        first.target = job.target;
+        first.inode = co_await copyUnlessCurrent(std::move(job));
+        first.copied.set();
+        co_return first.inode;
+    }
+    auto copied = first.copied.wait();
+    (void)co_await copied;
+    if (first.inode) {
+        Result<> done = Ok{};
+        if (job.toSkua()) done = co_await linkIn(job, *first.inode);
+        else done = linkOut(job, first.target);
+        if (done) (options_.update && job.there ? skipped_ : progress_.files)++;
+        if (done) co_return first.inode;
+        unkept_.add(job.target, "the hard link", std::string(text(done.code())));
+    }
+    co_return co_await copyUnlessCurrent(std::move(job));
+}
+
+Task<Result<InodeId>> Copier::copyUnlessCurrent(Job job) {
+    const Attributes& a = job.attributes;
+    if (options_.update && job.there && (job.there->mode & S_IFMT) == (a.mode & S_IFMT) && job.there->size == a.size &&
+        job.there->mtime >= a.mtime) {
+        skipped_++;
+        progress_.bytes += a.size;
+        co_return job.there->inode;
+    }
+    if (job.toSkua() && job.there && job.there->inode.isDirectory()) co_return Error(Code::IsDirectory, job.target);
+    InodeId made;
+    if (!job.toSkua()) {
+        CO_TRY_OK(co_await fileOut(job));
+    } else if (S_ISREG(a.mode) || (!job.fromSkua() && !options_.recursive)) { // without -r, a local FIFO or device is read
+        CO_TRY(made, co_await regularIn(job));
+    } else {
+        CO_TRY(made, co_await otherIn(job));
+    }
+    progress_.files++;
+    co_return made;
 }
 
 } // namespace skua::cli

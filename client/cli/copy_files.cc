@@ -1,4 +1,4 @@
-// Copier, one file out of skua, or within it.
+// Copier, one file out of skua.
 #include <fcntl.h>
 #include <unistd.h>
 #include <cerrno>
@@ -31,71 +31,26 @@ std::string temporaryFor(const std::string& local) {
 
 } // namespace
 
-Task<Result<>> Copier::checkRemote(InodeId inode, std::string path, std::array<u64, 2> sum) {
-    auto reader = co_await fs_.open(inode);
-    if (!reader) co_return client::withPath(reader.error(), path);
-    Sum back;
-    auto read = co_await sumOf(**reader, back);
-    if (!read) co_return client::withPath(read.error(), path);
-    if (back.value() != sum) co_return differs(path);
-    co_return Ok{};
-}
-
-Task<> Copier::fileOut(Attributes a, std::string source, std::string local, bool permit) {
-    auto done = co_await fileOutNow(a, source, local);
-    if (!done) failed(done.error());
-    if (permit) jobs_.release();
-    co_return Ok{};
-}
-
-Task<Result<>> Copier::fileOutNow(Attributes a, std::string source, std::string local) {
-    if (local == "-") {
-        CO_TRY_OK(co_await streamOut(a, source, local));
-        co_return Ok{};
-    }
+Task<Result<>> Copier::fileOut(Job job) {
+    if (job.target == "-") co_return co_await streamOut(job);
+    if (!S_ISREG(job.attributes.mode)) co_return co_await otherOut(job);
     struct stat there;
-    const bool exists = lstat(local.c_str(), &there) == 0;
-    if (S_ISLNK(a.mode)) {
-        auto target = co_await client_.metadata.readLink(a.inode);
-        if (!target) co_return client::withPath(target.error(), source);
-        if (exists && !S_ISDIR(there.st_mode)) ::unlink(local.c_str());
-        if (::symlink(target->c_str(), local.c_str()) != 0) co_return localError(local);
-        const timespec times[2] = {timeOf(a.atime), timeOf(a.mtime)};
-        (void)!::utimensat(AT_FDCWD, local.c_str(), times, AT_SYMLINK_NOFOLLOW);
-        if (root_) (void)!::lchown(local.c_str(), a.uid, a.gid);
-        progress_.files++;
-        co_return Ok{};
-    }
-    if (!S_ISREG(a.mode)) {
-        if (exists && !S_ISDIR(there.st_mode)) ::unlink(local.c_str());
-        if (::mknod(local.c_str(), a.mode, a.device) != 0) co_return localError(local);
-        progress_.files++;
-        co_return Ok{};
-    }
-    if (exists && S_ISDIR(there.st_mode)) co_return Error(Code::IsDirectory, local);
-    std::string at = local;
+    const bool exists = lstat(job.target.c_str(), &there) == 0;
+    if (exists && S_ISDIR(there.st_mode)) co_return Error(Code::IsDirectory, job.target);
     if (exists && S_ISLNK(there.st_mode)) { // as cp: what it leads to is written
         char real[PATH_MAX];
-        if (!::realpath(local.c_str(), real)) co_return localError(local);
-        at = real;
-        if (::stat(real, &there) != 0) co_return localError(local);
+        if (!::realpath(job.target.c_str(), real) || ::stat(real, &there) != 0) co_return localError(job.target);
+        job.target = real;
     }
-    if (exists && !S_ISREG(there.st_mode)) {
-        CO_TRY_OK(co_await streamOut(a, source, at));
-        co_return Ok{};
-    }
-    if (options_.update && exists && static_cast<u64>(there.st_size) == a.size && wallOf(there.st_mtim).value >= a.mtime.value) {
-        skipped_++;
-        progress_.bytes += a.size;
-        co_return Ok{};
-    }
-    CO_TRY_OK(co_await regularOut(a, source, at, there, exists));
-    co_return Ok{};
+    if (exists && !S_ISREG(there.st_mode)) co_return co_await streamOut(job);
+    co_return co_await regularOut(job, exists);
 }
 
 // Devices, FIFOs and stdout: in place, in order.
-Task<Result<>> Copier::streamOut(Attributes a, std::string source, std::string local) {
-    auto reader = co_await fs_.open(a.inode);
+Task<Result<>> Copier::streamOut(Job job) {
+    const std::string &source = job.source, &local = job.target;
+    if (options_.verify) co_return Error(Code::Invalid, local + " is not a regular file, so --verify cannot read it back");
+    auto reader = co_await fs_.open(job.attributes.inode);
     if (!reader) co_return client::withPath(reader.error(), source);
     const int fd = local == "-" ? ::dup(1) : ::open(local.c_str(), O_WRONLY | O_CLOEXEC);
     if (fd < 0) co_return localError(local);
@@ -106,14 +61,16 @@ Task<Result<>> Copier::streamOut(Attributes a, std::string source, std::string l
     const bool closed = ::close(fd) == 0;
     if (!copied) co_return client::withPath(copied.error(), source + " to " + local);
     if (!closed) co_return localError(local);
-    progress_.files++;
     co_return Ok{};
 }
 
 // Under another name first; with its own when it is whole.
-Task<Result<>> Copier::regularOut(Attributes a, std::string source, std::string local, struct stat there, bool exists) {
-    auto reader = co_await fs_.open(a.inode);
+Task<Result<>> Copier::regularOut(Job job, bool exists) {
+    const std::string &source = job.source, &local = job.target;
+    auto reader = co_await fs_.open(job.attributes.inode);
     if (!reader) co_return client::withPath(reader.error(), source);
+    job.attributes = (*reader)->attributes();
+    CO_TRY(const Traits traits, co_await traitsOf(job));
     std::unique_ptr<Temporary> temporary;
     int fd = -1;
     for (int attempt = 0; attempt < 16 && fd < 0; attempt++) {
@@ -145,14 +102,7 @@ Task<Result<>> Copier::regularOut(Attributes a, std::string source, std::string 
         co_await back.close();
         if (done && back.sum.value() != sum.value()) done = differs(local);
     }
-    if (done) {
-        // The owner first: changing it may drop set-user-id bits.
-        if (root_) (void)!::fchown(fd, a.uid, a.gid);
-        else if (exists && there.st_uid == geteuid()) (void)!::fchown(fd, there.st_uid, there.st_gid);
-        const Attributes& now = (*reader)->attributes();
-        const timespec times[2] = {timeOf(now.atime), timeOf(now.mtime)};
-        if (::fchmod(fd, now.mode & 07777) != 0 || ::futimens(fd, times) != 0) done = localError(local);
-    }
+    if (done) done = applyLocally(traits, {temporary->path(), local, fd}, unkept_);
     if (done && exists) { // a power cut must not leave an empty file where there was one
         Operation sync = process_.ring().sync(fd);
         const auto synced = co_await sync;
@@ -162,65 +112,34 @@ Task<Result<>> Copier::regularOut(Attributes a, std::string source, std::string 
     if (done && ::rename(temporary->path().c_str(), local.c_str()) != 0) done = localError(local);
     if (!done) co_return done.error();
     temporary->keep();
-    progress_.files++;
     co_return Ok{};
 }
 
-// --- within skua -------------------------------------------------------------------------------------------
-
-Task<> Copier::fileWithin(Attributes a, std::string source, RemoteDir to, std::string name, bool permit) {
-    auto done = co_await fileWithinNow(a, source, to, name);
-    if (!done) failed(done.error());
-    if (permit) jobs_.release();
-    co_return Ok{};
+// A symlink, FIFO or device; one that is in the way is replaced.
+Task<Result<>> Copier::otherOut(Job job) {
+    const Attributes& a = job.attributes;
+    CO_TRY(const Traits traits, co_await traitsOf(job));
+    Result<std::string> text = std::string();
+    if (S_ISLNK(a.mode)) text = co_await client_.metadata.readLink(a.inode);
+    if (!text) co_return client::withPath(text.error(), job.source);
+    const char* const path = job.target.c_str();
+    ::unlink(path);
+    if ((S_ISLNK(a.mode) ? ::symlink(text->c_str(), path) : ::mknod(path, (a.mode & S_IFMT) | 0600, a.device)) != 0)
+        co_return localError(job.target);
+    co_return applyLocally(traits, {job.target, job.target}, unkept_);
 }
 
-Task<Result<>> Copier::fileWithinNow(Attributes a, std::string source, RemoteDir to, std::string name) {
-    const std::string path = client::joinPath(to.path, name);
-    const client::Owner owner = ownerOf(a.uid, a.gid);
-    if (!S_ISREG(a.mode)) {
-        Other other;
-        if (S_ISLNK(a.mode)) {
-            auto target = co_await client_.metadata.readLink(a.inode);
-            if (!target) co_return client::withPath(target.error(), source);
-            other.target = *target;
-        }
-        other.mode = a.mode;
-        other.device = a.device;
-        other.owner = owner;
-        other.atime = a.atime;
-        other.mtime = a.mtime;
-        CO_TRY_OK(co_await makeOther(other, to, name));
-        progress_.files++;
-        co_return Ok{};
+// A file that is in the way is replaced in one step.
+Result<> Copier::linkOut(const Job& job, const std::string& first) {
+    const int follow = S_ISREG(job.attributes.mode) ? AT_SYMLINK_FOLLOW : 0; // the first one was written through a symlink
+    Temporary temporary(temporaryFor(job.target));
+    if (::linkat(AT_FDCWD, first.c_str(), AT_FDCWD, temporary.path().c_str(), follow) != 0) {
+        temporary.keep(); // it is not ours
+        return localError(job.target);
     }
-    if (options_.update) {
-        auto there = co_await client_.metadata.lookup(to.dir, name);
-        if (there && there->attributes.size == a.size && there->attributes.mtime >= a.mtime) {
-            skipped_++;
-            progress_.bytes += a.size;
-            co_return Ok{};
-        }
-    }
-    auto reader = co_await fs_.open(a.inode);
-    if (!reader) co_return client::withPath(reader.error(), source);
-    client::PutOptions put;
-    put.mode = a.mode;
-    put.owner = owner;
-    put.atime = a.atime;
-    put.mtime = a.mtime;
-    client::ReaderSource bytes(**reader);
-    auto made = co_await fs_.putFileAt(to.dir, name, put, bytes);
-    if (!made) co_return client::withPath(made.error(), path);
-    progress_.files++;
-    progress_.bytes += made->size;
-    if (options_.verify) {
-        Sum sum;
-        auto again = co_await sumOf(**reader, sum);
-        if (!again) co_return client::withPath(again.error(), source);
-        CO_TRY_OK(co_await checkRemote(made->inode, path, sum.value()));
-    }
-    co_return Ok{};
+    // If both names have this inode already, rename() leaves the temporary one, which then goes with `temporary`.
+    if (::rename(temporary.path().c_str(), job.target.c_str()) != 0) return localError(job.target);
+    return Ok{};
 }
 
 } // namespace skua::cli

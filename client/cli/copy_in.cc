@@ -1,204 +1,160 @@
-// Copier, local to skua.
-#include <dirent.h>
+// Copier, one file into skua, from a local disk or from skua.
 #include <fcntl.h>
 #include <unistd.h>
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include <map>
 #include "client/cli/copier.h"
+#include "client/cli/copy_out.h"
 #include "client/cli/local_source.h"
+#include "core/base/random.h"
 
 namespace skua::cli {
 
-namespace {
-
-constexpr u32 kMaxDepth = 1024;
-
-// Sorted, without "." and "..".
-Result<std::vector<std::string>> namesIn(const std::string& dir) {
-    std::vector<std::string> names;
-    DIR* d = ::opendir(dir.c_str());
-    if (!d) return Error(fromErrno(errno), dir + ": " + std::strerror(errno));
-    errno = 0; // the end and an error look the same otherwise
-    while (const dirent* e = ::readdir(d)) {
-        if (std::strcmp(e->d_name, ".") != 0 && std::strcmp(e->d_name, "..") != 0) names.emplace_back(e->d_name);
-        errno = 0;
-    }
-    const int why = errno;
-    ::closedir(d);
-    if (why != 0) return Error(fromErrno(why), dir + " cannot be read completely: " + std::strerror(why));
-    std::sort(names.begin(), names.end());
-    return names;
-}
-
-} // namespace
-
-Task<Result<std::vector<client::Listed>>> Copier::listed(RemoteDir dir) {
-    std::vector<client::Listed> all;
-    u64 cookie = 0;
-    for (;;) {
-        auto some = co_await client_.metadata.readDir(dir.dir, cookie, 2048, true);
-        if (!some) co_return client::withPath(some.error(), dir.path);
-        for (auto& e : some->entries) {
-            cookie = std::max(cookie, e.cookie);
-            all.push_back({e.name, e.inode, e.attributes});
-        }
-        if (some->end || some->entries.empty()) break;
-    }
-    std::sort(all.begin(), all.end(), [](const client::Listed& a, const client::Listed& b) { return a.name < b.name; });
-    co_return all;
-}
-
-Task<Result<InodeId>> Copier::makeRemoteDir(RemoteDir parent, std::string name, u32 mode, client::Owner owner) {
-    const std::string path = client::joinPath(parent.path, name);
-    if (name.empty()) co_return kRoot;
-    auto made = co_await client_.metadata.mkdir(parent.dir, name, mode, owner);
-    if (made) co_return made->inode;
-    if (made.code() != Code::Exists) co_return client::withPath(made.error(), path);
-    auto there = co_await client_.metadata.lookup(parent.dir, name);
-    if (!there) co_return client::withPath(there.error(), path);
-    if (!there->inode.isDirectory()) co_return Error(Code::NotDirectory, path + " exists, but is not a directory");
-    co_return there->inode;
-}
-
-Task<> Copier::treeIn(std::string local, RemoteDir dir, u32 depth, bool lane) {
-    auto names = namesIn(local);
-    if (!names) failed(names.error());
-    if (depth > kMaxDepth) failed(local + " is nested too deeply");
-    std::map<std::string, Attributes> there;
-    if (options_.update && names) {
-        auto all = co_await listed(dir);
-        if (!all) failed(all.error());
-        else
-            for (auto& e : *all)
-                if (e.attributes) there[e.name] = *e.attributes;
-    }
-    if (names && depth <= kMaxDepth) {
-        for (const std::string& name : *names) {
-            if (hopeless()) break;
-            const std::string path = local + "/" + name;
-            struct stat st;
-            if (lstat(path.c_str(), &st) != 0) {
-                failed(path + ": " + std::strerror(errno));
-                continue;
-            }
-            if (S_ISREG(st.st_mode)) {
-                std::optional<Attributes> old;
-                if (auto it = there.find(name); it != there.end()) old = it->second;
-                co_await jobs_.acquire();
-                tasks_.spawn(fileIn(path, st, dir, name, old, true));
-            } else if (!S_ISDIR(st.st_mode)) {
-                co_await jobs_.acquire();
-                tasks_.spawn(otherIn(path, st, dir, name, true));
-            } else {
-                auto made = co_await makeRemoteDir(dir, name, st.st_mode & 07777, ownerOf(st.st_uid, st.st_gid));
-                if (!made) {
-                    failed(made.error());
-                    continue;
-                }
-                late_.push_back({*made, "", static_cast<u32>(st.st_mode & 07777), wallOf(st.st_atim), wallOf(st.st_mtim)});
-                RemoteDir below;
-                below.dir = *made;
-                below.path = client::joinPath(dir.path, name);
-                if (lanes_.free() > 0) {
-                    co_await lanes_.acquire();
-                    tasks_.spawn(treeIn(path, below, depth + 1, true));
-                } else {
-                    co_await treeIn(path, below, depth + 1, false);
-                }
-            }
-        }
-    }
-    if (lane) lanes_.release();
+Task<Result<>> Copier::checkRemote(InodeId inode, std::string path, std::array<u64, 2> sum) {
+    auto reader = co_await fs_.open(inode);
+    if (!reader) co_return client::withPath(reader.error(), path);
+    Sum back;
+    auto read = co_await sumOf(**reader, back);
+    if (!read) co_return client::withPath(read.error(), path);
+    if (back.value() != sum) co_return Error(Code::Corrupt, path + ": the copy differs from the original");
     co_return Ok{};
 }
 
-Task<> Copier::fileIn(std::string local, struct stat st, RemoteDir dir, std::string name, std::optional<Attributes> there,
-                      bool permit) {
-    auto done = co_await fileInNow(local, st, dir, name, there);
-    if (!done) failed(done.error());
-    if (permit) jobs_.release();
-    co_return Ok{};
+// Without -r, a file that has no ACL of its own inherits from its new directory, as with cp(1).
+Task<Result<Traits>> Copier::traitsInSkua(Job job) {
+    CO_TRY(Traits traits, co_await traitsOf(job));
+    Attributes& a = traits.attributes;
+    const bool inherits = !options_.recursive && !traits.hasAcl(), keeps_group = mayUseGroup(a.gid);
+    client::Owner owner{root_ ? a.uid : ourOwner().uid, keeps_group ? a.gid : ourOwner().gid};
+    Attributes dir;
+    if (!root_ && (inherits || !keeps_group)) {
+        const auto got = co_await client_.metadata.getAttr(job.dir);
+        if (!got) co_return client::withPath(got.error(), job.target);
+        dir = *got;
+        if (dir.mode & S_ISGID) owner.gid = dir.gid;
+    }
+    if (inherits && (dir.mode & S_ISGID) && a.gid != dir.gid) {
+        a.gid = dir.gid;
+        a.mode &= ~u32{S_ISGID};
+    }
+    changeOwner(traits, owner, job.target, unkept_);
+    if (inherits) {
+        const auto defaults = co_await client::defaultAclOf(client_.metadata, job.dir);
+        if (!defaults) co_return client::withPath(defaults.error(), job.target);
+        const client::Access access = client::inheritFrom(dir, *defaults, owner, a.mode, 0);
+        a.mode = (a.mode & S_IFMT) | access.mode;
+        traits.xattrs.insert(traits.xattrs.end(), access.acls.begin(), access.acls.end());
+    }
+    fitForSkua(traits, job.target, unkept_);
+    co_return traits;
 }
 
-Task<Result<>> Copier::fileInNow(std::string local, struct stat st, RemoteDir dir, std::string name,
-                                 std::optional<Attributes> there) {
-    const std::string path = client::joinPath(dir.path, name);
-    if (options_.update && there && there->size == static_cast<u64>(st.st_size) &&
-        there->mtime.value >= wallOf(st.st_mtim).value) {
-        skipped_++;
-        progress_.bytes += there->size;
-        co_return Ok{};
+Task<Result<InodeId>> Copier::regularIn(Job job) {
+    std::unique_ptr<client::FileReader> reader;
+    if (job.fromSkua()) {
+        auto opened = co_await fs_.open(job.attributes.inode);
+        if (!opened) co_return client::withPath(opened.error(), job.source);
+        reader = std::move(*opened);
+        job.attributes = reader->attributes();
     }
-    if (there && there->inode.isDirectory()) co_return Error(Code::IsDirectory, path);
-    const int fd = ::open(local.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) co_return Error(fromErrno(errno), local + ": " + std::strerror(errno));
+    CO_TRY(Traits traits, co_await traitsInSkua(job));
+    const Attributes& a = traits.attributes;
     client::PutOptions put;
-    put.mode = st.st_mode & 07777;
-    put.owner = ownerOf(st.st_uid, st.st_gid);
-    put.atime = wallOf(st.st_atim);
-    put.mtime = wallOf(st.st_mtim);
-    LocalSource source(process_.ring(), buffers_, fd, options_.verify);
-    source.name = local;
-    source.counter = &progress_.bytes;
-    auto made = co_await fs_.putFileAt(dir.dir, name, put, source);
-    co_await source.close();
-    ::close(fd);
-    if (!made) co_return client::withPath(made.error(), path);
-    progress_.files++;
-    if (options_.verify) { CO_TRY_OK(co_await checkRemote(made->inode, path, source.sum.value())); }
-    co_return Ok{};
-}
-
-Task<> Copier::otherIn(std::string local, struct stat st, RemoteDir dir, std::string name, bool permit) {
-    auto done = co_await otherInNow(local, st, dir, name);
-    if (!done) failed(done.error());
-    else progress_.files++;
-    if (permit) jobs_.release();
-    co_return Ok{};
-}
-
-Task<Result<>> Copier::otherInNow(std::string local, struct stat st, RemoteDir dir, std::string name) {
-    Other other;
-    if (S_ISLNK(st.st_mode)) {
-        other.target.resize(4096);
-        const ssize_t n = ::readlink(local.c_str(), other.target.data(), other.target.size());
-        if (n <= 0) co_return Error(Code::Io, local + ": " + std::strerror(errno));
-        other.target.resize(static_cast<std::size_t>(n));
-    } else if (S_ISSOCK(st.st_mode)) {
-        co_return Error(Code::NotSupported, local + " is a socket, which cannot be copied");
-    }
-    other.mode = st.st_mode;
-    other.device = st.st_rdev;
-    other.owner = ownerOf(st.st_uid, st.st_gid);
-    other.atime = wallOf(st.st_atim);
-    other.mtime = wallOf(st.st_mtim);
-    CO_TRY_OK(co_await makeOther(other, dir, name));
-    co_return Ok{};
-}
-
-Task<Result<>> Copier::makeOther(Other other, RemoteDir dir, std::string name) {
-    const std::string path = client::joinPath(dir.path, name);
-    shard::SetAttr times;
-    for (int attempt = 0;; attempt++) {
-        Result<Attributes> made = Error(Code::Invalid);
-        if (S_ISLNK(other.mode)) {
-            made = co_await client_.metadata.symlink(dir.dir, name, other.target, other.owner);
-        } else {
-            made = co_await client_.metadata.makeNode(dir.dir, name, other.mode, other.device, other.owner);
+    put.mode = a.mode;
+    put.owner = {a.uid, a.gid};
+    put.atime = a.atime;
+    put.mtime = a.mtime;
+    put.xattrs = std::move(traits.xattrs);
+    Result<Attributes> made = Code::NotFound;
+    std::array<u64, 2> sum{};
+    if (reader) {
+        client::ReaderSource bytes(*reader);
+        made = co_await fs_.putFileAt(job.dir, job.name, put, bytes);
+        if (made) progress_.bytes += made->size;
+        if (made && options_.verify) {
+            Sum again;
+            const auto read = co_await sumOf(*reader, again);
+            if (!read) co_return client::withPath(read.error(), job.source);
+            sum = again.value();
         }
-        if (made) times.inode = made->inode;
-        if (made) break;
-        if (made.code() != Code::Exists || attempt > 0) co_return client::withPath(made.error(), path);
-        auto gone = co_await client_.metadata.unlink(dir.dir, name);
-        if (!gone && gone.code() != Code::NotFound) co_return client::withPath(gone.error(), path);
+    } else {
+        const int fd = ::open(job.source.c_str(), O_RDONLY | O_CLOEXEC);
+        if (fd < 0) co_return Error(fromErrno(errno), job.source + ": " + std::strerror(errno));
+        LocalSource bytes(process_.ring(), buffers_, fd, options_.verify);
+        bytes.name = job.source;
+        bytes.counter = &progress_.bytes;
+        made = co_await fs_.putFileAt(job.dir, job.name, put, bytes);
+        co_await bytes.close();
+        ::close(fd);
+        if (options_.verify) sum = bytes.sum.value();
     }
-    times.atime = other.atime;
-    times.mtime = other.mtime;
-    auto done = co_await client_.metadata.setAttr(times);
-    if (!done) co_return client::withPath(done.error(), path);
+    if (!made) co_return client::withPath(made.error(), job.target);
+    if (options_.verify) { CO_TRY_OK(co_await checkRemote(made->inode, job.target, sum)); }
+    co_return made->inode;
+}
+
+// One that is in the way is replaced.
+Task<Result<InodeId>> Copier::otherIn(Job job) {
+    client::Metadata& metadata = client_.metadata;
+    std::string text;
+    if (S_ISSOCK(job.attributes.mode) && !job.fromSkua())
+        co_return Error(Code::NotSupported, job.source + " is a socket, which cannot be copied");
+    if (S_ISLNK(job.attributes.mode) && job.fromSkua()) {
+        const auto read = co_await metadata.readLink(job.attributes.inode);
+        if (!read) co_return client::withPath(read.error(), job.source);
+        text = *read;
+    } else if (S_ISLNK(job.attributes.mode)) {
+        text.resize(4096);
+        const ssize_t n = ::readlink(job.source.c_str(), text.data(), text.size());
+        if (n <= 0) co_return Error(Code::Io, job.source + ": " + std::strerror(errno));
+        text.resize(static_cast<std::size_t>(n));
+    }
+    CO_TRY(const Traits traits, co_await traitsInSkua(job));
+    const Attributes& a = traits.attributes;
+    const client::Owner owner{a.uid, a.gid};
+    Result<Attributes> made = Code::Exists;
+    for (int attempt = 0; attempt < 2 && made.code() == Code::Exists; attempt++) {
+        if (attempt > 0) {
+            const auto gone = co_await metadata.unlink(job.dir, job.name);
+            if (!gone && gone.code() != Code::NotFound) co_return client::withPath(gone.error(), job.target);
+        }
+        if (S_ISLNK(a.mode)) made = co_await metadata.symlink(job.dir, job.name, text, owner);
+        else made = co_await metadata.makeNode(job.dir, job.name, a.mode & ~077u, a.device, owner);
+    }
+    if (!made) co_return client::withPath(made.error(), job.target);
+    const auto set = co_await setTraits(made->inode, traits);
+    if (!set) co_return client::withPath(set.error(), job.target);
+    co_return made->inode;
+}
+
+// All but the owner. The ACL comes before the mode.
+Task<Result<>> Copier::setTraits(InodeId inode, Traits traits) {
+    for (const shard::Xattr& xattr : traits.xattrs) {
+        CO_TRY_OK(co_await client_.metadata.setXattr(inode, xattr.name, xattr.value.value, shard::XattrMode::kAny));
+    }
+    shard::SetAttr set;
+    set.inode = inode;
+    if (!S_ISLNK(traits.attributes.mode)) set.mode = traits.attributes.mode & 07777;
+    set.atime = traits.attributes.atime;
+    set.mtime = traits.attributes.mtime;
+    CO_TRY_OK(co_await client_.metadata.setAttr(set));
     co_return Ok{};
+}
+
+// A file that is in the way is replaced in one step.
+Task<Result<>> Copier::linkIn(Job job, InodeId first) {
+    client::Metadata& metadata = client_.metadata;
+    const auto linked = co_await metadata.link(first, job.dir, job.name);
+    if (linked) co_return Ok{};
+    if (linked.code() != Code::Exists) co_return linked.error();
+    CO_TRY(const client::Entry there, co_await metadata.lookup(job.dir, job.name));
+    if (there.inode == first) co_return Ok{};
+    const std::string between = ".skua-" + toHex(randomFromKernel());
+    CO_TRY_OK(co_await metadata.link(first, job.dir, between));
+    const auto moved = co_await metadata.rename(job.dir, between, job.dir, job.name, first);
+    if (moved) co_return Ok{};
+    (void)co_await metadata.unlink(job.dir, between, first);
+    co_return moved.error();
 }
 
 } // namespace skua::cli

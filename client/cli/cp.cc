@@ -10,6 +10,7 @@ namespace skua::cli {
 namespace {
 
 constexpr std::size_t kShown = 50; // failures
+constexpr u32 kMostJobs = 256;
 
 int copy(const Settings& settings, const CopyOptions& options, std::vector<std::string> paths, bool json) {
     if (paths.size() < 2)
@@ -24,17 +25,25 @@ int copy(const Settings& settings, const CopyOptions& options, std::vector<std::
         remote = remote || isRemote(p);
     }
     if (target.empty()) return usage("a path is empty");
+    if (options.jobs < 1 || options.jobs > kMostJobs) return usage(fmt::format("--jobs takes 1 to {}", kMostJobs));
+    if (options.update && (target == "-" || std::ranges::count(paths, "-") > 0))
+        return usage("--update compares sizes and times, which standard input and output do not have");
+    if (options.verify && target == "-") return usage("--verify cannot read standard output back");
+    if (json && target == "-") return usage("--json would mix with the file on standard output");
     return withProcess(settings, [&](client::Process& process) {
         Copier copier(process, options);
         const bool fine = process.run(copier.run(paths, target));
         const auto& failures = copier.failures();
         for (std::size_t i = 0; i < failures.size() && i < kShown; i++) fail(failures[i]);
         if (failures.size() > kShown) fail("... and " + std::to_string(failures.size() - kShown) + " more failures");
+        const std::vector<std::string> unkept = copier.unkept().lines();
+        for (const std::string& line : unkept) fail(line);
         if (json) {
             nlohmann::json out = {{"files", copier.progress().files},
                                   {"bytes", copier.progress().bytes},
                                   {"skipped", copier.skipped()},
                                   {"seconds", copier.progress().seconds()},
+                                  {"not_kept", unkept},
                                   {"failures", failures}};
             print(out);
         }
@@ -51,8 +60,9 @@ void addCp(Commands& all) {
         bool json = false;
     };
     auto o = std::make_shared<Options>();
-    Flags& f = all.add("cp", "Copies files into SkuaFS, out of it, or within it; keeps modes and times",
-                       "skua cp -r photos skua:/photos", [&all, o] { return copy(all.settings, o->copy, o->paths, o->json); });
+    Flags& f =
+        all.add("cp", "Copies files into SkuaFS, out of it, or within it; keeps permissions, attributes, hard links and times",
+                "skua cp -r photos skua:/photos", [&all, o] { return copy(all.settings, o->copy, o->paths, o->json); });
     f.positional("SOURCE... DEST", o->paths, "skua:/path is in SkuaFS, `-` is standard input or output, anything else is local");
     f.flag("-r,--recursive", o->copy.recursive, "Copy directories with everything in them; symbolic links stay links");
     f.option("-j,--jobs", o->copy.jobs, "Number of files at the same time");

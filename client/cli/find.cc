@@ -69,7 +69,7 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
         if (!flags.name.empty() && !matches(flags.name, name)) return true;
         if (!flags.type.empty() && flags.type[0] != kind) return true;
         if (!flags.size.empty() && !sizeMatches(flags.size, bytes, w.attributes.size)) return true;
-        if (newer_ns && w.attributes.mtime.value + newer_ns < now) return true;
+        if (!flags.newer.empty() && w.attributes.mtime.value + newer_ns < now) return true;
         if (flags.json) {
             nlohmann::json one = toJson(w.attributes);
             one["path"] = w.path;

@@ -29,6 +29,14 @@ int main(int argc, char** argv) {
     addInternal(all);
     root.example("skua cluster up && skua cp -r /etc skua:/etc && skua ls -l /etc");
     root.parse(argc, argv);
+    // These would otherwise act on another cluster than the one that the user has named.
+    for (const Commands::Command& command : all.all()) {
+        if (!command.flags->chosen() || settings.config.empty()) continue;
+        if (command.name.starts_with("cluster "))
+            return usage("`skua cluster` takes the cluster's folder with --dir, not --config");
+        if (command.name == "setup" || command.name == "bench disk" || command.name.starts_with("internal "))
+            return usage("`skua " + command.name + "` reads no configuration file; leave out --config");
+    }
     const int code = all.run();
     flushOutput();
     return code;

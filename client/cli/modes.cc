@@ -1,15 +1,16 @@
 #include "client/cli/modes.h"
 
 #include <sys/stat.h>
+#include "client/cli/command.h"
 
 namespace skua::cli {
 
-Result<u32> applyMode(const std::string& text, u32 mode) {
+Result<u32> applyMode(const std::string& text, u32 mode, u32 umask) {
     const Error wrong(Code::Invalid, "\"" + text + "\" is not a mode; write 644, or u+x,go-w");
     if (!text.empty() && text.find_first_not_of("01234567") == text.npos && text.size() <= 5) {
         const u32 octal = static_cast<u32>(std::stoul(text, nullptr, 8));
         if (octal > 07777) return wrong;
-        return octal;
+        return S_ISDIR(mode) && text.size() < 5 ? octal | (mode & 06000) : octal;
     }
     u32 bits = mode & 07777;
     const bool directory = S_ISDIR(mode);
@@ -22,6 +23,7 @@ Result<u32> applyMode(const std::string& text, u32 mode) {
             else if (text[at] == 'a') who |= 07777;
             else break;
         }
+        const u32 spared = who == 0 ? umask : 0;
         if (who == 0) who = 07777;
         bool any = false;
         while (at < text.size() && (text[at] == '+' || text[at] == '-' || text[at] == '=')) {
@@ -38,9 +40,10 @@ Result<u32> applyMode(const std::string& text, u32 mode) {
                     default: return wrong;
                 }
             }
+            if (how != '-') what &= ~spared;
             if (how == '+') bits |= what & who;
             else if (how == '-') bits &= ~(what & who);
-            else bits = (bits & ~(who & 0777)) | (what & who);
+            else bits = (bits & ~(who & (directory ? 01777u : 07777u))) | (what & who);
             any = true;
         }
         if (!any) return wrong;
@@ -48,6 +51,24 @@ Result<u32> applyMode(const std::string& text, u32 mode) {
         if (text[at++] != ',') return wrong;
     }
     return wrong;
+}
+
+// umask(2) cannot read without setting. The value in between makes no file of another thread more public.
+u32 ourUmask() {
+    static const u32 mask = [] {
+        const mode_t was = ::umask(077);
+        ::umask(was);
+        return was;
+    }();
+    return mask;
+}
+
+client::Creator ourCreator(std::optional<u32> mode) { return {ourOwner(), mode, ourUmask() | 022}; }
+
+Result<u32> parseOctalMode(const std::string& text) {
+    const auto mode = applyMode(text, 0);
+    if (mode && text.find_first_not_of("01234567") == text.npos) return mode;
+    return Error(Code::Invalid, "--mode " + text + ": write an octal number, as 644");
 }
 
 } // namespace skua::cli

@@ -38,6 +38,7 @@ void addMv(Commands& all) {
             paths.push_back(*path);
         }
         if (paths.size() < 2) return usage("the destination is missing; write skua mv SOURCE... DEST");
+        if (o->no_replace && o->exchange) return usage("--exchange needs both names to exist; leave out --no-replace");
         const std::string target = paths.back();
         paths.pop_back();
         client::RenameFlags flags;

@@ -263,6 +263,8 @@ void addPolicyApply(Commands& all) {
             auto path = remotePath(o->path);
             if (!path) return usage(path.error().detail);
             if (o->background + o->status + o->stop > 1) return usage("use only one of --background, --status and --stop");
+            if ((o->status || o->stop) && (o->dry || o->full_speed || o->purge || o->log_progress))
+                return usage("--status and --stop take only --json; other options count when the job is started");
             if (o->background || o->status || o->stop) return applyAsJob(all.settings, *path, *o);
             const int code = withClientCode(all.settings, [&](Client& client) { return applyPolicy(client, *path, *o); });
             if (o->log_progress) fmt::print(stderr, "{}\n", code == kFine ? kJobFinished : kJobFailed);

@@ -19,7 +19,7 @@ Task<Result<>> rm(Client& client, std::string path, const RmFlags& flags) {
         if (!removed) done = removed.error();
     } else {
         done = co_await fs.unlink(path, flags.now);
-        if (done.code() == Code::IsDirectory && flags.directory) done = co_await fs.rmdir(path);
+        if (done.code() == Code::IsDirectory && flags.directory) done = co_await fs.rmdir(path, flags.now);
         else if (done.code() == Code::IsDirectory)
             done = Error(Code::IsDirectory, path + "; use -r to remove it with everything in it, or -d if it is empty");
     }

@@ -1,5 +1,6 @@
 #include "client/cli/times.h"
 
+#include <fmt/format.h>
 #include <cstdio>
 #include <ctime>
 #include "client/file_time.h"
@@ -78,6 +79,14 @@ Result<Wall> parseTime(const std::string& text) {
     }
     if (at != text.size() || seconds > kSecondsMost) return wrong;
     return client::wallOf({static_cast<time_t>(seconds), static_cast<long>(ns)});
+}
+
+std::string exactTime(Wall wall) {
+    const auto seconds = static_cast<std::time_t>(wall.value / kSecond);
+    std::tm tm{};
+    char text[32];
+    std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", localtime_r(&seconds, &tm));
+    return fmt::format("{}.{:09}", text, wall.value % kSecond);
 }
 
 } // namespace skua::cli

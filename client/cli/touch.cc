@@ -1,6 +1,7 @@
 // touch: times, or an empty file; truncate: a size.
 #include "client/cli/all.h"
 #include "client/cli/each.h"
+#include "client/cli/modes.h"
 #include "client/cli/times.h"
 
 namespace skua::cli {
@@ -14,7 +15,7 @@ Task<Result<>> touch(Client& client, std::string path, bool no_create, std::opti
     if (!there) {
         client::MemorySource nothing("");
         client::PutOptions options;
-        options.owner = ourOwner();
+        options.creator = ourCreator();
         options.replace = false;
         options.atime = options.mtime = when;
         auto made = co_await fs.putFile(path, options, nothing);
@@ -33,11 +34,12 @@ void addTouch(Commands& all) {
         std::vector<std::string> paths;
         bool no_create = false;
         std::string size, date;
+        const Flags* given = nullptr;
     };
     auto o = std::make_shared<Options>();
     Flags& f = all.add("touch", "Sets times of files; makes missing files", "skua touch -d 2026-11-22 /flag", [&all, o] {
         std::optional<Wall> when;
-        if (!o->date.empty()) {
+        if (o->given->given("--date")) {
             auto parsed = parseTime(o->date);
             if (!parsed) return usage("--date: " + parsed.error().detail);
             when = *parsed;
@@ -46,6 +48,7 @@ void addTouch(Commands& all) {
             return touch(client, std::move(path), o->no_create, std::nullopt, when);
         });
     });
+    o->given = &f;
     f.positional("PATH", o->paths, "Paths in SkuaFS");
     f.flag("-c,--no-create", o->no_create, "Do not make missing files");
     f.option("-d,--date", o->date, "Time to set (default: now): @SECONDS, 2026-11-22, 2026-11-22T13:05:07Z");

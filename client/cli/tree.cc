@@ -14,6 +14,7 @@ struct TreeFlags {
     u32 depth = 100'000;
     u64 most = 20;
     bool all = false, json = false;
+    const Flags* given = nullptr;
 };
 
 // Draws what it is told to, and decides what is left out.
@@ -86,8 +87,11 @@ Task<int> tree(Client& client, const TreeFlags& flags) {
 
 void addTree(Commands& all) {
     auto o = std::make_shared<TreeFlags>();
-    Flags& f = all.add("tree", "Shows a directory as a tree", "skua tree --depth 2 /photos",
-                       [&all, o] { return withClientCode(all.settings, [&](Client& client) { return tree(client, *o); }); });
+    Flags& f = all.add("tree", "Shows a directory as a tree", "skua tree --depth 2 /photos", [&all, o] {
+        if (o->given->given("--most") && (o->all || o->json)) return usage("--all and --json show every entry; leave out --most");
+        return withClientCode(all.settings, [&](Client& client) { return tree(client, *o); });
+    });
+    o->given = &f;
     f.positional("PATH", o->path, "Directory in SkuaFS (default: /)", false);
     f.option("--depth", o->depth, "Number of levels");
     f.option("--most", o->most, "Number of entries shown per directory; 0: all");

@@ -34,6 +34,7 @@ Task<Result<>> get(Client& client, std::string path, const XattrFlags& flags) {
 }
 
 Task<Result<>> set(Client& client, std::string path, const XattrFlags& flags) {
+    if (client::isAcl(flags.name)) co_return Error(Code::Invalid, path + ": set an ACL with setfacl on a mount");
     CO_TRY(const InodeId inode, co_await inodeOf(client, path));
     auto done = co_await client.metadata.setXattr(inode, flags.name, flags.value, shard::XattrMode::kAny);
     if (!done) co_return client::withPath(done.error(), path + " " + flags.name);
@@ -44,6 +45,7 @@ Task<Result<>> list(Client& client, std::string path, const XattrFlags& flags) {
     CO_TRY(const InodeId inode, co_await inodeOf(client, path));
     auto names = co_await client.metadata.listXattr(inode);
     if (!names) co_return client::withPath(names.error(), path);
+    std::erase(*names, client::kUndeleteXattr);
     if (flags.json) print(nlohmann::json(*names));
     else
         for (const auto& name : *names) print(name + "\n");

@@ -1,6 +1,7 @@
 // UNLINK, RMDIR. A name that only this mount sees is simply dropped; an open file stays readable.
 #include "fuse/mount.h"
 #include "fuse/operations.h"
+#include "fuse/removers.h"
 
 namespace skua::fuse {
 
@@ -25,7 +26,8 @@ Task<> unlink(Mount& mount, Request request, u64 parent, std::string name) {
     const NodePtr known = mount.nodes.hinted(dir->id, name);
     const bool hold = known && known->handles > 0;
     const InodeId whatever;
-    auto gone = co_await mount.client.metadata.unlinkEntry(dir->id, name, whatever, hold);
+    const Remover remover = removerOf(mount.client, request.pid());
+    auto gone = co_await mount.client.metadata.unlinkEntry(dir->id, name, whatever, hold, remover);
     // The kernel asks for the attributes of the directory before the next unlink. Under a lease, the reply has no time.
     if (gone && gone->until != Wall{}) mount.newIn(dir->id, gone->until);
     else mount.changed(dir);
@@ -57,7 +59,8 @@ Task<> rmdir(Mount& mount, Request request, u64 parent, std::string name) {
     }
     client::Leases& leases = mount.client.metadata.leases();
     if (victim && !leases.holds(dir->id)) leases.letGo(victim->id); // faster than a recall
-    auto done = co_await mount.client.metadata.rmdir(dir->id, name);
+    const Remover remover = removerOf(mount.client, request.pid());
+    auto done = co_await mount.client.metadata.rmdir(dir->id, name, remover);
     mount.changed(dir);
     if (!done) {
         request.fail(done.error());

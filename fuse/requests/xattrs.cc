@@ -66,7 +66,7 @@ Task<> list(Mount& mount, Request request, NodePtr node, std::size_t size) {
             co_return Ok{};
         }
         for (const auto& name : *all)
-            if (mount.options.acl || !isAcl(name)) names += name + '\0';
+            if ((mount.options.acl || !isAcl(name)) && name != client::kUndeleteXattr) names += name + '\0';
     }
     answer(request, names, size);
     co_return Ok{};

@@ -32,6 +32,7 @@ Result<ListPast::Reply> read<ListPast>(const Reading& r, const ListPast& op) {
                 return false;
             }
             reply.entries.push_back(entries::show(r.config, r.rows, key, row));
+            if (op.endings) reply.entries.back().ending = row.ending;
             return true;
         },
         after);

@@ -55,7 +55,7 @@ Result<RemoveDirHere::Reply> apply<RemoveDirHere>(Context& ctx, const RemoveDirH
     TRY(const InodeId removed, directoryNamed(ctx.config, ctx.rows, op));
     TRY_OK(act<CloseDir>(ctx, TxnId{}, CloseDir{removed}));
     TRY(auto dir, entries::open(ctx, op.dir));
-    TRY_OK(entries::remove(ctx, dir, op.name, /*past=*/true));
+    TRY_OK(entries::remove(ctx, dir, op.name, /*past=*/true, {}, {}, op.remover));
     entries::store(ctx, dir);
     return RemoveDirHere::Reply{removed};
 }

@@ -1,4 +1,4 @@
-// Open: all that a reader needs of a small file in one answer.
+// Open, OpenPast: all that a reader needs of a small file in one answer.
 #include "core/data/receipt.h"
 #include "shard/contents.h"
 #include "shard/inodes.h"
@@ -8,18 +8,41 @@
 
 namespace skua::shard {
 
-template <>
-Result<Open::Reply> read(const Reading& r, const Open& op) {
-    TRY(const Inode inode, inodes::load(r.config, r.rows, op.inode));
-    if (inode.directory) return Error(Code::IsDirectory, show(op.inode));
-    if (!op.inode.isFile()) return Error(Code::Invalid, show(op.inode) + " is no regular file");
+namespace {
+
+Result<Open::Reply> openContent(const Reading& r, InodeId id, const Inode& inode) {
+    if (inode.directory) return Error(Code::IsDirectory, show(id));
+    if (!id.isFile()) return Error(Code::Invalid, show(id) + " is no regular file");
     Open::Reply reply;
-    reply.attributes = inodes::attributesOf(op.inode, inode);
+    reply.attributes = inodes::attributesOf(id, inode);
     TRY(reply.inline_bytes, small::bytesOf(r.rows, inode));
     if (!reply.inline_bytes) reply.more = contents::readSpans(r.rows, inode.content, 0, contents::kSpansInOpen, reply.spans);
     if (inode.generation != kFirstGeneration) reply.patches = readPatches(r.rows, inode.content, 0, 0, reply.spans, reply.more);
     reply.read_key = readKeyOf(r.keys.readKeyKey(), inode.content);
     return reply;
+}
+
+} // namespace
+
+template <>
+Result<Open::Reply> read(const Reading& r, const Open& op) {
+    TRY(const Inode inode, inodes::load(r.config, r.rows, op.inode));
+    return openContent(r, op.inode, inode);
+}
+
+template <>
+Result<Open::Reply> read(const Reading& r, const OpenPast& op) {
+    TRY(Inode inode, inodes::load(r.config, r.rows, op.inode));
+    auto past = PastContentRows::get(r.rows, {op.inode, wire::Newest::of(op.until)});
+    if (!past) return Error(Code::NotFound, "that version is no longer kept");
+    inode.content = past->content;
+    inode.generation = past->generation;
+    inode.size = past->size;
+    inode.stored = past->stored;
+    inode.mtime = past->mtime;
+    inode.inline_bytes = std::move(past->inline_bytes);
+    inode.apart = past->apart;
+    return openContent(r, op.inode, inode);
 }
 
 } // namespace skua::shard

@@ -39,7 +39,7 @@ Result<Done> act<RemoveEntry>(Context& ctx, TxnId txn, const RemoveEntry& op) {
         Entries::erase(ctx.rows, key);
         return Done{};
     }
-    TRY_OK(entries::remove(ctx, dir, op.name, op.past, {}, txn));
+    TRY_OK(entries::remove(ctx, dir, op.name, op.past, {}, txn, op.remover));
     entries::store(ctx, dir);
     return Done{};
 }

@@ -12,7 +12,7 @@ Result<Unlink::Reply> apply<Unlink>(Context& ctx, const Unlink& op) {
     if (!entry || (!op.expected.none() && entry->target != op.expected))
         return Error(Code::NotFound, "name " + op.name.substr(0, 120));
     if (entry->target.isDirectory()) return Error(Code::IsDirectory, "name " + op.name.substr(0, 120));
-    TRY_OK(entries::remove(ctx, dir, op.name, /*past=*/true, op.hold ? ctx.client : ClientId{}));
+    TRY_OK(entries::remove(ctx, dir, op.name, /*past=*/true, op.hold ? ctx.client : ClientId{}, {}, op.remover));
     entries::store(ctx, dir);
     return Unlink::Reply{entry->target, ctx.now.wall};
 }

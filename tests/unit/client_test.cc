@@ -1,5 +1,6 @@
 // The client library against real shards and a real coordinator in made-up time, with block services that fail.
 #include "client/edit.h"
+#include "client/undelete.h"
 #include "tests/unit/client_world.h"
 
 namespace skua::test {
@@ -623,9 +624,9 @@ TEST(Files, MoveRemoveAndBringBackTrees) {
     ASSERT_TRUE(removed) << removed.error().message();
     EXPECT_EQ(*removed, 22u);
     EXPECT_EQ(w.run(w.fs.stat("/moved")).code(), Code::NotFound);
-    auto back = w.run(w.fs.undeleteTree("/moved"));
-    ASSERT_TRUE(back) << back.error().message();
-    EXPECT_EQ(*back, 22u);
+    client::Undeleted back;
+    ASSERT_TRUE(w.run(client::undeleteTree(w.fs, {"/moved"}, back)));
+    EXPECT_EQ(back.restored, 22u);
     EXPECT_EQ(*w.get("/moved/f19"), "x19");
 }
 
@@ -636,7 +637,7 @@ TEST(Files, EarlierContentsAreVersions) {
     auto versions = w.run(w.fs.versions("/f"));
     ASSERT_TRUE(versions);
     ASSERT_EQ(versions->size(), 1u);
-    ASSERT_TRUE(w.run(w.fs.undelete("/f", "/old")));
+    ASSERT_TRUE(w.run(client::undelete(w.fs, {"/f", "/old"})));
     EXPECT_EQ(*w.get("/old"), "one");
     EXPECT_EQ(*w.get("/f"), "two");
 }

@@ -1,6 +1,7 @@
 // Trees that are deep or wide: time and memory grow with the work, and no faster.
 #include "client/cli/endangered.h"
 #include "client/cli/walk.h"
+#include "client/undelete.h"
 #include "tests/unit/client_world.h"
 
 namespace skua::test {
@@ -38,9 +39,9 @@ TEST(DeepTree, IsRemovedAndBroughtBackWhole) {
     const auto removed = w.run(w.fs.removeTree("/d"));
     ASSERT_TRUE(removed) << removed.error().message();
     EXPECT_EQ(*removed, kLevels);
-    const auto back = w.run(w.fs.undeleteTree("/d"));
-    ASSERT_TRUE(back) << back.error().message();
-    EXPECT_EQ(*back, kLevels);
+    client::Undeleted back;
+    ASSERT_TRUE(w.run(client::undeleteTree(w.fs, {"/d"}, back)));
+    EXPECT_EQ(back.restored, kLevels);
 }
 
 TEST(Spread, DirectoriesStayInTheShardOfTheirParentUntilItHasClearlyMoreThanTheOthers) {
@@ -93,12 +94,11 @@ TEST(Undelete, BringsBackTheNewestOfEachNameAlsoOfMoreThanOnePage) {
         for (int i = 0; i < 700; i++) {
             client::MemorySource source(text);
             ASSERT_TRUE(w.run(w.fs.putFileAt(dir, "f" + std::to_string(i), {}, source)));
-            ASSERT_TRUE(w.run(w.client.metadata.unlink(dir, "f" + std::to_string(i))));
         }
     ASSERT_TRUE(w.run(w.fs.removeTree("/d")));
-    const auto back = w.run(w.fs.undeleteTree("/d"));
-    ASSERT_TRUE(back) << back.error().message();
-    EXPECT_EQ(*back, 701u);
+    client::Undeleted back;
+    ASSERT_TRUE(w.run(client::undeleteTree(w.fs, {"/d"}, back)));
+    EXPECT_EQ(back.restored, 701u);
     for (int i = 0; i < 700; i += 7) EXPECT_EQ(*w.get("/d/f" + std::to_string(i)), "new");
 }
 

@@ -12,19 +12,25 @@
 #include <vector>
 #include "core/base/types.h"
 
-namespace skua::fuse {
+namespace skua::client {
 
 inline constexpr const char* kAccessAcl = "system.posix_acl_access";
 inline constexpr const char* kDefaultAcl = "system.posix_acl_default";
+inline bool isAcl(std::string_view xattr) { return xattr == kAccessAcl || xattr == kDefaultAcl; }
 
 class Acl {
 public:
     static std::optional<Acl> parse(std::string_view bytes); // none: malformed
+    static Acl ofMode(u32 mode);
     std::string bytes() const;
 
     bool saysMoreThanMode() const { return entries_.size() > 3; }
     u32 mode() const; // the nine permission bits
     void setMode(u32 mode);
+    // For a file that gets another owning group: neither the new group's members nor the old one's gain a right.
+    void changeGroup();
+    // The mode under which nobody but the owner has more rights without this list than with it.
+    u32 modeWithoutList() const;
 
 private:
     struct Entry {
@@ -36,4 +42,4 @@ private:
     std::vector<Entry> entries_;
 };
 
-} // namespace skua::fuse
+} // namespace skua::client

@@ -1,14 +1,14 @@
-#include "fuse/acl.h"
+#include "client/acl.h"
 
 #include <algorithm>
 #include <bit>
 #include <cstring>
 
-namespace skua::fuse {
+namespace skua::client {
 
 namespace {
 constexpr std::string_view kAclVersion("\2\0\0\0", 4);
-constexpr u16 kOwnerTag = 0x01, kOwningGroupTag = 0x04, kMaskTag = 0x10, kOthersTag = 0x20;
+constexpr u16 kOwnerTag = 0x01, kUserTag = 0x02, kOwningGroupTag = 0x04, kGroupTag = 0x08, kMaskTag = 0x10, kOthersTag = 0x20;
 static_assert(std::endian::native == std::endian::little);
 } // namespace
 
@@ -22,6 +22,13 @@ std::optional<Acl> Acl::parse(std::string_view bytes) {
     const auto once = [&](u16 tag) { return std::ranges::count(acl.entries_, tag, &Entry::tag) == 1; };
     if (!once(kOwnerTag) || !once(kOwningGroupTag) || !once(kOthersTag) || once(kMaskTag) != acl.saysMoreThanMode())
         return std::nullopt;
+    return acl;
+}
+
+Acl Acl::ofMode(u32 mode) {
+    Acl acl;
+    acl.entries_ = {{kOwnerTag, 0, ~0u}, {kOwningGroupTag, 0, ~0u}, {kOthersTag, 0, ~0u}};
+    acl.setMode(mode);
     return acl;
 }
 
@@ -48,4 +55,27 @@ void Acl::setMode(u32 mode) {
         if (const auto shift = shiftOf(entry)) entry.permissions = static_cast<u16>(mode >> *shift & 7u);
 }
 
-} // namespace skua::fuse
+void Acl::changeGroup() {
+    const u32 mask = mode() >> 3 & 7;
+    u32 group = mode() & 7, others = mode() & 7;
+    for (const Entry& entry : entries_) {
+        if (entry.tag == kOwningGroupTag || entry.tag == kGroupTag) group &= entry.permissions;
+        if (entry.tag == kOwningGroupTag) others &= entry.permissions & mask;
+    }
+    for (Entry& entry : entries_) {
+        if (entry.tag == kOwningGroupTag) entry.permissions = static_cast<u16>(group);
+        if (entry.tag == kOthersTag) entry.permissions = static_cast<u16>(others);
+    }
+}
+
+u32 Acl::modeWithoutList() const {
+    const u32 mask = mode() >> 3 & 7;
+    u32 group = mask, others = mode() & 7;
+    for (const Entry& entry : entries_) {
+        if (entry.tag == kUserTag || entry.tag == kOwningGroupTag) group &= entry.permissions;
+        if (entry.tag == kUserTag || entry.tag == kGroupTag) others &= entry.permissions & mask;
+    }
+    return (mode() & 0700) | group << 3 | others;
+}
+
+} // namespace skua::client
