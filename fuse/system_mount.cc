@@ -24,10 +24,8 @@ constexpr int kUnmountFailed = 32; // as umount(8)
 
 std::vector<std::string> singleOptions(const std::vector<std::string>& lists) {
     std::vector<std::string> all;
-    for (const client::MountWord& word : client::mountWords(lists)) {
-        const std::string quote = word.value && word.value->contains(',') ? "\"" : "";
-        all.push_back(word.value ? word.name + "=" + quote + *word.value + quote : word.name);
-    }
+    for (const client::MountWord& word : client::mountWords(lists))
+        all.push_back(word.value ? word.name + "=" + *word.value : word.name);
     return all;
 }
 
