@@ -131,6 +131,18 @@ Task<Result<std::optional<FileLock>>> FileLocks::holder(InodeId inode, FileLock 
     co_return reply.holder;
 }
 
+Task<u64> FileLocks::askHolders(InodeId inode, FileLock wanted, u64 question) {
+    const shard::AskHolders request{inode, wanted, question};
+    const auto reply = co_await caller_.query(groupOf(inode.shard()), request);
+    co_return reply ? reply->question : 0;
+}
+
+Task<> FileLocks::answer(InodeId inode, u64 question, bool closing) {
+    const shard::HolderAnswers request{question, closing};
+    (void)co_await caller_.query(groupOf(inode.shard()), request); // if it is lost, the shard asks again
+    co_return Ok{};
+}
+
 Age FileLocks::sessionOf(InodeId inode) const {
     const auto file = files_.find(inode);
     if (file == files_.end()) return {};
@@ -257,6 +269,7 @@ Task<> FileLocks::returnLease(InodeId inode) {
         (void)co_await waiting;
     }
     setLease(inode, File::Lease::kReturning);
+    if (leaseEnds_) co_await leaseEnds_(inode);
     for (bool stopping = false; !stopping;) {
         shard::SwapLocks request{inode, files_[inode].session, of(inode)};
         std::erase_if(request.locks, [](const FileLock& l) { return l.kind != LockKind::kRange; });

@@ -34,6 +34,9 @@ public:
     // Told of the files on which locks were lost.
     void setTold(std::function<void(const std::vector<InodeId>&)> told) { told_ = std::move(told); }
 
+    // Called before a lock lease is returned, which waits for it. It must not ask for locks.
+    void setLeaseEnds(std::function<Task<>(InodeId)> ends) { leaseEnds_ = std::move(ends); }
+
     // One at a time for each file. The file as it is now, so that a program which has got a lock sees what others wrote before;
     // none: the shard was not asked. LockLost: this owner's earlier lock was lost, and it has not released that.
     // NotSupported: the cluster's level is too low. A release that gets no answer is repeated: in the background, and before the
@@ -41,6 +44,12 @@ public:
     Task<Result<std::optional<Attributes>>> set(InodeId inode, FileLock lock);
     // Who forbids it; none: nobody.
     Task<Result<std::optional<FileLock>>> holder(InodeId inode, FileLock wanted);
+    // Has the shard ask the other mounts that forbid it whether their files are still open (shard/lock_questions.h). Returns the
+    // number for the next call; 0: they have answered, or cannot be asked.
+    Task<u64> askHolders(InodeId inode, FileLock wanted, u64 question);
+    Task<> answer(InodeId inode, u64 question, bool closing);
+    // This client grants the file's fcntl() locks by itself now.
+    bool leased(InodeId inode) const { return leaseOn(inode) == File::Lease::kGranting; }
 
     const std::vector<FileLock>& of(InodeId inode) const;   // that programs here have
     const std::vector<FileLock>& lost(InodeId inode) const; // that programs here may believe to have
@@ -89,6 +98,7 @@ private:
     Clock& clock_;
     net::GroupCaller& caller_;
     std::function<void(const std::vector<InodeId>&)> told_;
+    std::function<Task<>(InodeId)> leaseEnds_;
     std::map<InodeId, File> files_;
     std::map<ShardId, OfShard> shards_;
     std::vector<Release> unanswered_;

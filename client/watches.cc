@@ -10,6 +10,8 @@ constexpr u64 kPollLasts = 9 * kSecond;          // the shard answers after 8 s
 constexpr u64 kBetweenPolls = 10 * kMillisecond; // notices of a busy directory gather meanwhile
 constexpr u64 kAfterRefusal = 2 * kSecond;       // for example by a server of an earlier release
 constexpr u64 kRepeatAfter = 20 * kMillisecond;  // by then the kernel has taken in an answer
+constexpr u64 kCatchUpWithin = kSecond;
+constexpr u64 kLookForAnswers = 200 * kMicrosecond;
 constexpr std::size_t kMostToRepeat = 65'536;
 } // namespace
 
@@ -22,12 +24,14 @@ void Watches::start(Listener listener) {
 void Watches::stop() {
     started_ = false;
     stop_.set();
+    for (auto& [_, s] : shards_) s.hurry.pulse();
 }
 
 Watches::Asking::Asking(Watches& watches, ShardId shard) {
     if (!watches.started_) return;
     OfShard& s = watches.shards_[shard];
     s.used = watches.clock_.now();
+    s.usedSinceGap = true;
     number_ = ++watches.requests_;
     underWay_ = &s.underWay;
     underWay_->insert(number_);
@@ -36,6 +40,11 @@ Watches::Asking::Asking(Watches& watches, ShardId shard) {
 
 Watches::Asking::~Asking() {
     if (underWay_) underWay_->erase(number_);
+}
+
+void Watches::keep(ShardId shard) {
+    shards_[shard].kept++;
+    const Asking begins(*this, shard);
 }
 
 bool Watches::alive(ShardId shard) const {
@@ -49,10 +58,18 @@ Task<> Watches::pause(u64 ns) {
     co_return Ok{};
 }
 
+// True: the notice is a request of another client, and no change.
+bool Watches::passOn(const shard::Notice& notice) {
+    if (notice.kind == shard::NoticeKind::kRecall) recalled_(notice.inode);
+    else if (notice.kind != shard::NoticeKind::kLockWanted) return false;
+    else if (started_ && listener_.lockWanted) listener_.lockWanted(notice.inode, notice.target.value);
+    return true;
+}
+
 Task<> Watches::poll(ShardId shard) {
     OfShard& s = shards_[shard];
     shard::Watch request;
-    while (started_ && (!s.underWay.empty() || clock_.now().value < s.used.value + kWatchAfterUse)) {
+    while (started_ && (s.kept > 0 || !s.underWay.empty() || clock_.now().value < s.used.value + kWatchAfterUse)) {
         auto reply = co_await caller_.query(groupOf(shard), request, true);
         if (!reply) {
             s.aliveUntil = {};
@@ -61,12 +78,13 @@ Task<> Watches::poll(ShardId shard) {
         }
         request.cursor = reply->cursor;
         s.aliveUntil = {clock_.now().value + kPollLasts};
-        const auto recalls = std::erase_if(reply->notices, [&](const shard::Notice& notice) {
-            if (notice.kind == shard::NoticeKind::kRecall) recalled_(notice.inode);
-            return notice.kind == shard::NoticeKind::kRecall;
-        });
+        const auto requests = std::erase_if(reply->notices, [this](const shard::Notice& notice) { return passOn(notice); });
         tell(shard, reply->notices, reply->gap);
-        if (recalls == 0) co_await pause(kBetweenPolls); // a client that walks a tree needs the next directory at once
+        s.cursor = reply->cursor;
+        s.heard.pulse();
+        if (requests > 0) continue; // a client that walks a tree needs the next directory at once
+        auto gathering = s.hurry.wait(clock_, kBetweenPolls);
+        (void)co_await gathering;
     }
     s.aliveUntil = {};
     s.polling = false;
@@ -84,6 +102,7 @@ void Watches::tell(ShardId shard, const std::vector<shard::Notice>& notices, boo
     News news{{notices.begin(), notices.end()}, gap};
     deliver(shard, news);
     OfShard& s = shards_[shard];
+    s.gaps += gap;
     s.toRepeat.notices.merge(news.notices);
     if (gap || s.toRepeat.notices.size() > kMostToRepeat) s.toRepeat = {{}, true};
     if (!std::exchange(s.repeating, true)) tasks_.spawn(repeat(shard));
@@ -92,13 +111,81 @@ void Watches::tell(ShardId shard, const std::vector<shard::Notice>& notices, boo
 Task<> Watches::repeat(ShardId shard) {
     OfShard& s = shards_[shard];
     while (started_ && (s.toRepeat.gap || !s.toRepeat.notices.empty())) {
-        const News news = std::exchange(s.toRepeat, {});
+        s.beingRepeated = std::exchange(s.toRepeat, {});
         const u64 last = requests_;
         while (started_ && !s.underWay.empty() && *s.underWay.begin() <= last) co_await pause(kRepeatAfter);
         co_await pause(kRepeatAfter);
-        deliver(shard, news);
+        deliver(shard, std::exchange(s.beingRepeated, {}));
     }
     s.repeating = false;
+    co_return Ok{};
+}
+
+// --- catching up -------------------------------------------------------------------------------------------
+
+struct Watches::Peek {
+    Event done;
+    Result<shard::Watch::Reply> reply = Error(Code::Unavailable);
+};
+
+Task<> Watches::peek(ShardId shard, std::shared_ptr<Peek> into) {
+    const shard::PeekNotices request;
+    into->reply = co_await caller_.query(groupOf(shard), request);
+    into->done.set();
+    co_return Ok{};
+}
+
+// False: the shard has not answered in time.
+Task<bool> Watches::hearPending(ShardId shard, u64 until) {
+    OfShard& s = shards_[shard];
+    const u64 cursor = s.cursor, gaps = s.gaps;
+    const auto peeked = std::make_shared<Peek>();
+    tasks_.spawn(peek(shard, peeked));
+    auto answered = peeked->done.wait(clock_, kCatchUpWithin);
+    (void)co_await answered;
+    Result<shard::Watch::Reply>& reply = peeked->reply;
+    if (!reply) co_return reply.code() == Code::Invalid; // from a server of an earlier release
+    // One leader's cursors grow. If the shard's is another one, the poll is about to bring notices or a gap.
+    while (s.gaps == gaps && (reply->cursor < cursor || reply->cursor > s.cursor)) {
+        const u64 now = clock_.now().value;
+        if (now >= until) co_return false;
+        s.hurry.pulse();
+        auto heard = s.heard.wait(clock_, until - now);
+        (void)co_await heard;
+    }
+    std::erase_if(reply->notices, [this](const shard::Notice& notice) { return passOn(notice); });
+    tell(shard, reply->notices, false);
+    co_return true;
+}
+
+Task<> Watches::catchUpWith(ShardId shard) {
+    OfShard& s = shards_[shard];
+    const u64 until = clock_.now().value + kCatchUpWithin;
+    bool heard = false;
+    if (alive(shard)) heard = co_await hearPending(shard, until);
+    if (!heard) {
+        s.aliveUntil = {}; // so that the next caller does not wait for this shard
+        if (std::exchange(s.usedSinceGap, !s.underWay.empty())) tell(shard, {}, true);
+        co_return Ok{};
+    }
+    if (!s.repeating) co_return Ok{};
+    // As repeat() does, but without waiting for the kernel. The first pause lets callers take in answers that have just come.
+    const u64 last = requests_;
+    for (u64 ns = 0; started_ && clock_.now().value < until; ns = kLookForAnswers) {
+        const bool answered = s.underWay.empty() || *s.underWay.begin() > last;
+        co_await pause(ns);
+        if (answered) break;
+    }
+    deliver(shard, s.beingRepeated);
+    deliver(shard, s.toRepeat);
+    co_return Ok{};
+}
+
+Task<> Watches::catchUp() {
+    TaskGroup all;
+    for (const auto& [shard, s] : shards_)
+        if (started_ && s.polling) all.spawn(catchUpWith(shard));
+    (void)co_await all.all();
     co_return Ok{};
 }
 

@@ -1,12 +1,13 @@
 // Watches: hears within milliseconds when other clients change what this client has looked at (shard/watchers.h).
 //
-// There is one long poll for each shard that this client has used in the last minute; an idle client sends nothing.
-// A notice can overtake the answer to an earlier request, which then puts old attributes into the cache. So the listener hears
-// each notice twice: at once, and again when all requests that were under way have been answered.
+// There is one long poll for each shard that this client has used in the last minute, or in which it has locks; an idle client
+// sends nothing. A notice can overtake the answer to an earlier request, which then puts old attributes into the cache. So the
+// listener hears each notice twice: at once, and again when all requests that were under way have been answered.
 #pragma once
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <set>
 #include <vector>
 #include "core/async/sync.h"
@@ -19,7 +20,8 @@ class Watches {
 public:
     struct Listener {
         std::function<void(const shard::Notice&)> changed;
-        std::function<void(ShardId)> missed; // anything in this shard may have changed
+        std::function<void(ShardId)> missed;                     // anything in this shard may have changed
+        std::function<void(InodeId, u64 question)> lockWanted{}; // shard/lock_questions.h; may be null
     };
     Watches(Clock& clock, net::GroupCaller& caller, std::function<void(InodeId)> recalled)
         : clock_(clock), caller_(caller), recalled_(std::move(recalled)) {}
@@ -38,6 +40,12 @@ public:
         std::set<u64>* underWay_ = nullptr;
         u64 number_ = 0;
     };
+    // The watch of this shard goes on until letGo() has been called as often as keep().
+    void keep(ShardId shard);
+    void letGo(ShardId shard) { shards_[shard].kept--; }
+    // Afterwards the listener has heard of every change that was committed before this call. It hears that it has missed the
+    // notices of a shard that does not answer within a second. Servers of earlier releases cannot be asked.
+    Task<> catchUp();
     // The shard has answered the last poll in time.
     bool alive(ShardId shard) const;
     // Passes notices on as if the shard had sent them.
@@ -52,10 +60,19 @@ private:
         Monotonic used, aliveUntil;
         bool polling = false, repeating = false;
         std::set<u64> underWay;
-        News toRepeat;
+        News toRepeat, beingRepeated;
+        u64 cursor = 0; // the listener has heard everything up to it
+        u64 gaps = 0, kept = 0;
+        bool usedSinceGap = false;
+        Event heard, hurry; // pulsed: a poll has been answered; the next one must not wait
     };
     Task<> poll(ShardId shard);
     Task<> repeat(ShardId shard);
+    Task<> catchUpWith(ShardId shard);
+    Task<bool> hearPending(ShardId shard, u64 until);
+    struct Peek;
+    Task<> peek(ShardId shard, std::shared_ptr<Peek> into);
+    bool passOn(const shard::Notice& notice);
     Task<> pause(u64 ns);
     void deliver(ShardId shard, const News& news);
 

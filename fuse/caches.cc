@@ -1,6 +1,9 @@
 #include "fuse/caches.h"
 
 #include <sys/stat.h>
+#include <algorithm>
+#include "core/base/log.h"
+#include "fuse/callers.h"
 #include "fuse/mount.h"
 
 namespace skua::fuse {
@@ -12,6 +15,13 @@ constexpr double kPathTimeout = 0.1;
 constexpr u64 kSizeSinksIn = 100 * kMillisecond;
 constexpr u64 kBetweenFollows = 10 * kMillisecond;
 constexpr std::size_t kMostToExpire = 1'000'000; // further names expire by themselves
+constexpr u64 kKernelFollowsWithin = 10 * kSecond;
+constexpr u64 kLastByteWithin = kSecond;
+constexpr std::size_t kFollowedAtOnce = 1024;
+
+bool showsOther(const Node& node, const Attributes& now) {
+    return node.cachedContent != now.content || node.cachedGeneration != now.generation;
+}
 } // namespace
 
 u64 Caches::attributesLast(InodeId inode) const {
@@ -50,8 +60,57 @@ void Caches::forgetAttributes(Node& node) {
     if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
 }
 
+// The kernel takes a size only together with the last byte, which could go over a change that a program has made in a mapping.
+Task<> Caches::raiseSize(NodePtr node) {
+    const std::shared_ptr<Content> content = node->content;
+    const u64 changed = node->changed;
+    const Attributes before = node->attributes;
+    const auto undisturbed = [&] {
+        return node->editors == 0 && node->changed == changed && !content->dirty() && !showsOther(*node, before) &&
+               !showsOther(*node, node->attributes);
+    };
+    if (!node->resized || before.size == 0 || !content || !offThread || !undisturbed()) co_return Ok{};
+    const u64 until = mount_.clock.now().value + kLastByteWithin;
+    const client::FileReader::Gone late = [&] { return mount_.clock.now().value >= until; };
+    const auto last = co_await content->read(before.size - 1, 1, &late);
+    if (!last || last->empty() || !undisturbed()) co_return Ok{};
+    const Job store = [ino = node->ino, at = before.size - 1, byte = *last->front().data()](const Session& session) {
+        session.storeByte(ino, at, byte);
+    };
+    co_await offThread(store);
+    if (!undisturbed()) (void)co_await mount_.dropPages(node->ino);
+    co_return Ok{};
+}
+
+Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
+    // Direct handles use no pages, unless they are mapped.
+    if (!showsOther(*node, now) || (node->direct > 0 && node->editors == 0) || !mount_.dropPages) co_return Ok{};
+    CO_TRY_OK(co_await mount_.dropPages(node->ino));
+    node->cachedContent = now.content;
+    node->cachedGeneration = now.generation;
+    co_await raiseSize(node);
+    co_return Ok{};
+}
+
+bool Caches::follows(const Node& node) const {
+    const bool pages = node.editors > 0 || node.handles > node.direct;
+    return pages && node.content && !node.pending && !node.dropped && mount_.dropPages;
+}
+
+Task<> Caches::followAll(std::vector<NodePtr> nodes) {
+    std::erase_if(nodes, [&](const NodePtr& node) { return node->locks || !follows(*node); });
+    for (std::size_t from = 0; from < nodes.size(); from += kFollowedAtOnce) {
+        std::vector<InodeId> inodes;
+        for (std::size_t i = from; i < std::min(nodes.size(), from + kFollowedAtOnce); i++) inodes.push_back(nodes[i]->id);
+        const auto now = co_await mount_.client.metadata.getAttrs(std::move(inodes));
+        for (std::size_t i = 0; now && i < now->size(); i++)
+            if ((*now)[i] && showsOther(*nodes[from + i], *(*now)[i])) follow(nodes[from + i]);
+    }
+    co_return Ok{};
+}
+
 void Caches::follow(const NodePtr& node) {
-    if (node->editors == 0 || node->direct > 0 || node->pending || node->dropped || !mount_.dropPages) return;
+    if (!follows(*node)) return;
     node->followAgain = true;
     if (node->following) return;
     node->following = std::make_shared<Event>();
@@ -60,20 +119,85 @@ void Caches::follow(const NodePtr& node) {
 
 Task<> Caches::dropOldPages(NodePtr node) {
     const std::shared_ptr<Event> round = node->following;
+    const auto listed = followed_.insert(followed_.end(), node);
     node->followAgain = false;
     const u64 changed = node->changed;
     const auto heard = co_await mount_.refreshNow(node);
     if (heard && node->changed != changed) node->followAgain = true; // the answer was ignored
-    const Attributes now = node->attributes;
-    if (node->cachedContent != now.content || node->cachedGeneration != now.generation) {
-        const auto dropped = co_await mount_.dropPages(node->ino);
-        if (dropped) node->cachedContent = now.content, node->cachedGeneration = now.generation;
-    }
+    (void)co_await showAnew(node, node->attributes);
     node->following.reset();
     round->set();
     Sleep nap(mount_.clock, kBetweenFollows);
     co_await nap;
+    followed_.erase(listed);
     if (node->followAgain) follow(node);
+    co_return Ok{};
+}
+
+Task<> Caches::writeBack(NodePtr node) {
+    if (node->editors == 0 || !offThread) co_return Ok{};
+    const Job job = [ino = node->ino](const Session& session) { session.dropPages(ino); };
+    co_await offThread(job);
+    co_return Ok{};
+}
+
+Task<> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
+    if (node->editors == 0 || !offThread) co_return Ok{};
+    for (const auto& [_, handle] : mount_.openFiles.all())
+        if (handle->node == node && handle->edits()) processes.insert(handle->opener);
+    const Job job = [&processes, ino = node->ino](const Session& session) {
+        const auto may_have_mapped = [ino](pid_t pid) {
+            const auto inodes = callers::sharedMappings(pid);
+            return !inodes || inodes->contains(ino);
+        };
+        if (std::ranges::any_of(processes, may_have_mapped)) session.dropPages(ino);
+    };
+    co_await offThread(job);
+    co_return Ok{};
+}
+
+// Programs compare stat() of a lock file with fstat(), so expiry is not enough for its names: a lookup that is under way can
+// make a name valid again, and kernels before Linux 6.5 cannot expire names.
+Task<> Caches::removeIfStale(NodePtr node, Name name) {
+    const auto named = co_await mount_.client.metadata.checkNamed(name.dir, name.name, node->id);
+    if (named) co_return Ok{};
+    if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !offThread) {
+        expire(name);
+        co_return Ok{};
+    }
+    const Job job = [&name](const Session& session) { session.removeName(Nodes::inoOf(name.dir), name.name); };
+    co_await offThread(job);
+    co_return Ok{};
+}
+
+// The round that is running may have asked the shard before the last notice came.
+Task<> Caches::awaitFollowed(NodePtr node, u64 until) {
+    for (int rounds = 0; rounds < 2 && mount_.clock.now().value < until; rounds++) {
+        if (!node->following && node->followAgain) follow(node);
+        const std::shared_ptr<Event> round = node->following;
+        if (!round) break;
+        auto waiting = round->wait(mount_.clock, until - std::min(until, mount_.clock.now().value));
+        (void)co_await waiting;
+    }
+    co_return Ok{};
+}
+
+Task<> Caches::catchUp(NodePtr locked) {
+    TaskGroup all;
+    all.spawn(mount_.client.metadata.watches().catchUp());
+    for (const Node::Used& used : std::vector(locked->used))
+        if (mount_.clock.now().value < used.until) all.spawn(removeIfStale(locked, used.name));
+    (void)co_await all.all();
+    const u64 until = mount_.clock.now().value + kKernelFollowsWithin, round = roundsBegun_ + !toExpire_.empty();
+    for (const NodePtr& node : std::list(followed_)) all.spawn(awaitFollowed(node, until));
+    for (u64 now = 0; roundsTold_ < round && (now = mount_.clock.now().value) < until;) {
+        auto waiting = told_.wait(mount_.clock, until - now);
+        (void)co_await waiting;
+    }
+    (void)co_await all.all();
+    if (mount_.clock.now().value >= until)
+        log::warn("a lock was granted before the kernel had dropped all old names and pages path={}",
+                  mount_.nodes.pathOf(locked));
     co_return Ok{};
 }
 
@@ -82,7 +206,7 @@ void Caches::drop(Node& node, bool has_no_xattrs) {
     if (!has_no_xattrs) node.bareUntil = 0;
     if (!has_no_xattrs || node.acls.any()) node.acls.until = 0;
     if (mount_.clock.now().value < node.cachedUntil) forgetAttributes(node);
-    if (node.editors > 0 && !node.locks) follow(mount_.nodes.of(node.ino)); // a lock drops old pages by itself
+    if (follows(node) && !node.locks) follow(mount_.nodes.of(node.ino)); // a lock drops old pages by itself
 }
 
 void Caches::changed(const shard::Notice& notice) {
@@ -120,7 +244,10 @@ void Caches::expire(const Name& name) {
 Task<> Caches::tellKernel() {
     while (!toExpire_.empty()) {
         const KernelNames names = std::exchange(toExpire_, {});
+        roundsBegun_++;
         co_await expireNames(names);
+        roundsTold_++;
+        told_.pulse();
     }
     telling_ = false;
     co_return Ok{};

@@ -3,9 +3,12 @@
 #include <dirent.h>
 #include <fcntl.h>
 #include <unistd.h>
+#include <algorithm>
 #include <csignal>
+#include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <fstream>
 #include <string>
 
 namespace skua::fuse::callers {
@@ -26,6 +29,14 @@ std::string contents(const std::string& path) {
 u64 numberBehind(const std::string& text, const char* key, int base) {
     const std::size_t at = text.find(key);
     return at == text.npos ? 0 : std::strtoull(text.c_str() + at + std::strlen(key), nullptr, base);
+}
+
+// Of a line of /proc/PID/maps: the inode of a shared mapping, or 0 for a private one. None: it is another kind of line.
+std::optional<u64> sharedInode(const std::string& line) {
+    char sharing = 0;
+    unsigned long long ino = 0;
+    if (std::sscanf(line.c_str(), "%*x-%*x %*3c%c %*x %*s %llu", &sharing, &ino) != 2) return std::nullopt;
+    return sharing == 's' ? ino : 0;
 }
 
 u64 bit(int number) { return 1ull << (number - 1); }
@@ -96,6 +107,29 @@ bool killed(pid_t pid) {
         p++;
     }
     return (std::strtol(p, nullptr, 10) & 0x7f) != 0;
+}
+
+std::optional<std::set<u64>> sharedMappings(pid_t pid) {
+    std::ifstream maps(procPath(pid, "/maps"));
+    if (!maps) return std::nullopt;
+    std::set<u64> inodes;
+    for (std::string line; std::getline(maps, line);)
+        if (const u64 ino = sharedInode(line).value_or(0)) inodes.insert(ino);
+    return inodes;
+}
+
+std::set<u64> dirtyMappings(pid_t pid, const std::set<u64>& inodes) {
+    std::set<u64> dirty;
+    // For smaps, the kernel walks all page tables of the process.
+    const auto mapped = sharedMappings(pid);
+    if (!mapped || std::ranges::none_of(*mapped, [&](u64 ino) { return inodes.contains(ino); })) return dirty;
+    std::ifstream smaps(procPath(pid, "/smaps"));
+    u64 ino = 0;
+    for (std::string line; std::getline(smaps, line);) {
+        ino = sharedInode(line).value_or(ino);
+        if (inodes.contains(ino) && numberBehind(line, "_Dirty:", 10) > 0) dirty.insert(ino);
+    }
+    return dirty;
 }
 
 } // namespace skua::fuse::callers

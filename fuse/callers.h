@@ -3,6 +3,8 @@
 #pragma once
 
 #include <sys/types.h>
+#include <optional>
+#include <set>
 #include "core/base/types.h"
 
 namespace skua::fuse::callers {
@@ -14,5 +16,12 @@ bool hasDescriptor(pid_t pid, u64 ino);
 bool inGroup(pid_t pid, gid_t group); // as one of its supplementary groups
 bool fatalSignalPending(pid_t pid);   // it waits to die
 bool killed(pid_t pid);               // it was ended by a signal
+
+// These two wait for the process's memory map, which it may hold while it waits for the driver. Never call them on the thread
+// that serves. They know inodes only by their numbers, so they may include files of other file systems.
+// The inodes of which the process has shared mappings. None: it has ended, or we may not look.
+std::optional<std::set<u64>> sharedMappings(pid_t pid);
+// Those of `inodes` in whose shared mappings the process has dirty pages.
+std::set<u64> dirtyMappings(pid_t pid, const std::set<u64>& inodes);
 
 } // namespace skua::fuse::callers

@@ -165,6 +165,7 @@ Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const
 Task<Result<u64>> Content::seek(u64 offset, bool data) {
     if (!dirty_ || !noBase()) { CO_TRY_OK(co_await ensureBase()); }
     if (offset >= size_) co_return Error(Code::NoAttribute, "behind the end");
+    int reopened = 0;
     for (u64 at = offset; at < size_;) {
         if (!noBase() && !base_) { // another one was heard of meanwhile
             CO_TRY_OK(co_await ensureBase());
@@ -178,9 +179,13 @@ Task<Result<u64>> Content::seek(u64 offset, bool data) {
             const std::shared_ptr<client::FileReader> base = base_;
             end = std::min(end, of_base);
             auto next = co_await base->seekData(at);
-            if (!next && next.code() != Code::NoAttribute) co_return next.error();
             is_data = next && *next == at;
-            if (is_data) { CO_TRY(next, co_await base->seekHole(at)); }
+            if (is_data) next = co_await base->seekHole(at);
+            if (next.code() == Code::Stale && reopened++ < kReopen) {
+                if (base_ == base) base_.reset();
+                continue;
+            }
+            if (!next && (is_data || next.code() != Code::NoAttribute)) co_return next.error();
             if (next) end = std::min(end, *next);
         }
         if (is_data == data) co_return at;

@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 #include "fuse/nodes.h"
+#include "fuse/open_files.h"
 
 namespace skua::fuse {
 
@@ -19,10 +20,10 @@ struct FileHandle {
     pid_t opener = 0;  // the thread
     bool left = false; // its process has closed it
     bool direct = false;
-    bool uncached = false;    // it reads past the page cache, which other handles still use (-o direct_read_mib)
-    u64 number = 0;           // no other one's; owns its flock()
-    bool flocked = false;     // that was asked for
-    std::set<u64> lockOwners; // who asked for fcntl() locks through it and has not closed it
+    bool uncached = false; // it reads past the page cache, which other handles still use (-o direct_read_mib)
+    u64 number = 0;        // no other one's; owns its flock()
+    bool flushed = false;  // a descriptor of it was closed since it was last used to ask for a lock
+    std::optional<OpenFiles::Listed> listed;
     // Or may have changed it just by opening it.
     bool writes() const { return (flags & O_ACCMODE) != O_RDONLY || (flags & (O_CREAT | O_TRUNC)); }
     bool edits() const { return (flags & O_ACCMODE) == O_RDWR; }

@@ -77,7 +77,8 @@ Task<Result<std::optional<Attributes>>> setAtShard(Mount& mount, InodeId inode, 
 }
 
 // With the file's turn. What others wrote under earlier locks is seen here afterwards, also under changes that are not committed.
-Task<Result<>> take(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted) {
+// `for_program`: so are their changes of names and other files.
+Task<Result<>> take(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted, bool for_program) {
     mount.client.metadata.leases().letGo(node->id);
     CO_TRY_OK(co_await mount.makeDurable(node));
     if (!keptHere(*node)) {
@@ -87,6 +88,7 @@ Task<Result<>> take(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> loc
             if (node->content && node->content->dirty())
                 seen = co_await mount.publish(node); // written meanwhile, over older bytes
             if (seen && *set) seen = co_await mount.seeUnderLock(node, **set);
+            if (seen && *set && for_program) co_await mount.caches.catchUp(node);
             if (seen) co_return Ok{};
             const FileLock nothing = nothingOf(wanted);
             (void)co_await mount.client.metadata.locks().set(node->id, nothing);
@@ -102,7 +104,8 @@ Task<Result<>> take(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> loc
 // With the file's turn: the owner has gone, and has afterwards what it had before `taken`.
 Task<> takeBack(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock taken, std::vector<FileLock> before) {
     std::ranges::sort(before, {}, &FileLock::from);
-    for (const FileLock& l : before) (void)co_await take(mount, node, locks, l); // none is stronger: nobody can come between
+    for (const FileLock& l : before)
+        (void)co_await take(mount, node, locks, l, false); // none is stronger: nobody can come between
     FileLock rest = nothingOf(taken);
     const u64 end = taken.to;
     for (const FileLock& l : before) {
@@ -115,9 +118,64 @@ Task<> takeBack(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, 
     co_return Ok{};
 }
 
+// With the file's turn. Does nothing unless `wanted` takes the place of an exclusive lock, also of one that was lost.
+Task<> prepareToUnlock(Mount& mount, NodePtr node, FileLock wanted, LockCaller caller) {
+    const client::FileLocks& known = mount.client.metadata.locks();
+    std::vector<FileLock> ending = ownedBy(known.of(node->id), wanted);
+    for (const FileLock& l : ownedBy(known.lost(node->id), wanted)) ending.push_back(l);
+    std::erase_if(
+        ending, [&](const FileLock& l) { return l.type != LockType::kExclusive || l.to <= wanted.from || wanted.to <= l.from; });
+    if (ending.empty() || wanted.type == LockType::kExclusive) co_return Ok{};
+    Unlocking::Writers writers{{caller.pid, caller.opener}};
+    // At a close(), the kernel has written the pages by itself.
+    writers.anybody = caller.handle != 0 && ending.front().from == 0 && ending.front().to == kLockToEnd;
+    co_await mount.unlocking.prepare(node, wanted.kind, std::move(writers));
+    co_return Ok{};
+}
+
+// The owner has `lock` now, through this handle.
+void noteHandle(LocksOfFile& locks, u64 handle, const FileLock& lock) {
+    for (auto& [_, its] : locks.byHandle) skua::setLock(its, nothingOf(lock));
+    if (lock.type != LockType::kNone) skua::setLock(locks.byHandle[handle], lock);
+    std::erase_if(locks.byHandle, [](const auto& one) { return one.second.empty(); });
+}
+
+// With the file's turn.
+Task<Result<>> change(Mount& mount, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted, LockCaller caller,
+                      std::shared_ptr<LockWish> wish) {
+    const bool releases = wanted.type == LockType::kNone;
+    const std::vector<FileLock> before = ownLocks(mount, *node, wanted);
+    co_await prepareToUnlock(mount, node, wanted, caller);
+    Result<> done = Ok{};
+    if (releases) {
+        done = co_await release(mount, node, locks, wanted);
+    } else {
+        done = co_await take(mount, node, locks, wanted, caller.handle != 0);
+    }
+    if (wish) wish->decided = !wish->dropped;
+    if (done && !releases && wish && wish->dropped) co_await takeBack(mount, node, locks, wanted, before);
+    const bool perhaps_set = done || done.code() == Code::OutcomeUnknown;
+    if (releases || (perhaps_set && caller.handle != 0)) noteHandle(*locks, caller.handle, wanted);
+    if (!before.empty() && wanted.type != LockType::kExclusive) locks->released.pulse();
+    co_return done;
+}
+
+// Releases the handle's locks of the first owner with one request, unless another handle has locks of the same owner number.
+FileLock nextToRelease(const LocksOfFile& locks, u64 handle) {
+    FileLock next = nothingOf(locks.byHandle.at(handle).front());
+    const auto shares_owner = [&](const auto& other) { return other.first != handle && !ownedBy(other.second, next).empty(); };
+    if (std::ranges::none_of(locks.byHandle, shares_owner)) next.from = 0, next.to = kLockToEnd;
+    return next;
+}
+
 } // namespace
 
+LocksOfFile::LocksOfFile(Mount& mount, InodeId inode) : mount(mount), inode(inode) {
+    mount.client.metadata.watches().keep(inode.shard()); // other mounts ask through the watch (closed_holders.h)
+}
+
 LocksOfFile::~LocksOfFile() {
+    mount.client.metadata.watches().letGo(inode.shard());
     mount.client.metadata.locks().forget(inode);
     if (const auto known = mount.locksOfFiles.find(inode); known != mount.locksOfFiles.end() && known->second.expired())
         mount.locksOfFiles.erase(known);
@@ -140,7 +198,7 @@ const FileLock* lockHolderHere(Mount& mount, const Node& node, const FileLock& w
     return findConflict(mount.client.metadata.locks().of(node.id), wanted);
 }
 
-Task<Result<>> setLock(Mount& mount, NodePtr node, FileLock wanted, std::shared_ptr<LockWish> wish) {
+Task<Result<>> setLock(Mount& mount, NodePtr node, FileLock wanted, LockCaller caller, std::shared_ptr<LockWish> wish) {
     wanted.client = mount.client.options.client;
     const bool releases = wanted.type == LockType::kNone;
     node->locking++;
@@ -153,17 +211,9 @@ Task<Result<>> setLock(Mount& mount, NodePtr node, FileLock wanted, std::shared_
     const std::shared_ptr<LocksOfFile> locks = locksOf(mount, *node);
     auto turn = locks->turn.acquire();
     co_await turn;
-    const std::vector<FileLock> before = ownLocks(mount, *node, wanted);
-    if (releases) {
-        done = co_await release(mount, node, locks, wanted);
-    } else {
-        done = co_await take(mount, node, locks, wanted);
-    }
-    if (wish) wish->decided = !wish->dropped;
-    if (done && !releases && wish && wish->dropped) co_await takeBack(mount, node, locks, wanted, before);
+    done = co_await change(mount, node, locks, wanted, caller, wish);
     locks->turn.release();
     node->locking--;
-    if (!before.empty() && wanted.type != LockType::kExclusive) locks->released.pulse();
     co_return done;
 }
 
@@ -187,21 +237,42 @@ bool mayHaveLocks(Mount& mount, const Node& node, LockKind kind, u64 owner) {
            (!ownLocks(mount, node, any).empty() || !ownedBy(mount.client.metadata.locks().lost(node.id), any).empty());
 }
 
-Task<> releaseLocks(Mount& mount, NodePtr node, LockKind kind, u64 owner) {
+Task<> releaseLocks(Mount& mount, NodePtr node, LockKind kind, u64 owner, LockCaller caller) {
     FileLock all;
     all.kind = kind;
     all.owner = owner;
-    (void)co_await setLock(mount, node, all);
+    (void)co_await setLock(mount, node, all, caller);
+    co_return Ok{};
+}
+
+Task<> releaseLocksOfHandle(Mount& mount, NodePtr node, u64 handle, i32 opener) {
+    // The request of a killed program may still be under way. This one stays behind it.
+    if (node->locking > 0 && node->pending && !node->nameless) (void)co_await mount.publish(node);
+    const std::shared_ptr<LocksOfFile> locks = node->locks;
+    if (!locks || (node->locking == 0 && !locks->byHandle.contains(handle))) co_return Ok{};
+    auto turn = locks->turn.acquire();
+    co_await turn;
+    const LockCaller closing{0, opener, opener};
+    const std::shared_ptr<LockWish> no_wish;
+    while (locks->byHandle.contains(handle)) {
+        const FileLock next = nextToRelease(*locks, handle);
+        (void)co_await change(mount, node, locks, next, closing, no_wish);
+    }
+    locks->turn.release();
     co_return Ok{};
 }
 
 Task<> handOverLocks(Mount& mount, NodePtr node) {
     if (!node->locks) co_return Ok{};
     const std::vector<FileLock> all = std::exchange(node->locks->here, {});
+    const auto handles = node->locks->byHandle;
+    const LockCaller nobody;
     for (const FileLock& lock : all) {
-        auto set = co_await setLock(mount, node, lock);
+        auto set = co_await setLock(mount, node, lock, nobody);
         if (!set) log::error("a lock was lost path={} error={}", mount.nodes.pathOf(node), set.error().message());
     }
+    for (const auto& one : handles) // the file may have got another id
+        if (node->locks && mount.openFiles.find(one.first)) node->locks->byHandle.insert(one);
     co_return Ok{};
 }
 

@@ -3,7 +3,8 @@
 // level is below 4.
 //
 // Before a lock is set or released, what was written here is committed: who gets a lock sees all that was written under earlier
-// ones. Closing a file releases its locks before any later request for a lock on that file is answered.
+// ones. See unlocking.h for mappings and other files, Caches::catchUp() for the next holder's side, and closed_holders.h for
+// locks that end with a close().
 #pragma once
 
 #include <map>
@@ -20,7 +21,7 @@ struct Node;
 
 // Of one inode, while a program that has asked for a lock has it open. Several nodes may have the same inode (Node::ino).
 struct LocksOfFile {
-    LocksOfFile(Mount& mount, InodeId inode) : mount(mount), inode(inode) {}
+    LocksOfFile(Mount& mount, InodeId inode);
     ~LocksOfFile(); // forgets what is left
     LocksOfFile(const LocksOfFile&) = delete;
 
@@ -29,6 +30,9 @@ struct LocksOfFile {
     Semaphore turn{1};          // of requests, in the order in which they came
     Event released;             // pulsed: who waits looks again at once
     std::vector<FileLock> here; // that no shard keeps
+    // The handle through which each lock was last set; its RELEASE ends the lock. The owner's number cannot tell that: for
+    // F_OFD_SETLK it comes from the address of the open file, which the kernel reuses before it has sent RELEASE.
+    std::map<u64, std::vector<FileLock>> byHandle;
 };
 
 // Programs that wait for locks. Each keeps a place of the kernel's queue, so there must be places for others (session.h).
@@ -44,15 +48,23 @@ struct LockWish {
     bool dropped = false; // it has gone: it has afterwards what it had before
     bool decided = false; // too late for that
 };
+// The program that asks.
+struct LockCaller {
+    u64 handle = 0;          // FileHandle::number; 0: the request is a close(), or the mount's own
+    i32 pid = 0, opener = 0; // of the request, and of the handle
+};
 // Conflict: another program has a lock that forbids it.
-Task<Result<>> setLock(Mount& mount, std::shared_ptr<Node> node, FileLock wanted, std::shared_ptr<LockWish> wish = {});
+Task<Result<>> setLock(Mount& mount, std::shared_ptr<Node> node, FileLock wanted, LockCaller caller,
+                       std::shared_ptr<LockWish> wish = {});
 // Who forbids it; none: nobody.
 Task<Result<std::optional<FileLock>>> lockHolder(Mount& mount, std::shared_ptr<Node> node, FileLock wanted);
 // A program of this mount that forbids it; null: none.
 const FileLock* lockHolderHere(Mount& mount, const Node& node, const FileLock& wanted);
 // Perhaps: it may just be getting one.
 bool mayHaveLocks(Mount& mount, const Node& node, LockKind kind, u64 owner);
-Task<> releaseLocks(Mount& mount, std::shared_ptr<Node> node, LockKind kind, u64 owner);
+Task<> releaseLocks(Mount& mount, std::shared_ptr<Node> node, LockKind kind, u64 owner, LockCaller caller);
+// At RELEASE: ends the handle's flock() and F_OFD_SETLK locks.
+Task<> releaseLocksOfHandle(Mount& mount, std::shared_ptr<Node> node, u64 handle, i32 opener);
 // A file without a name has got one: its locks are the shard's from now on.
 Task<> handOverLocks(Mount& mount, std::shared_ptr<Node> node);
 

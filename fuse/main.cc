@@ -146,6 +146,12 @@ Task<> expireNames(Offload& telling, const Session& session, const Caches::Kerne
     co_return Ok{};
 }
 
+Task<> offThread(Offload& telling, const Session& session, const Caches::Job& work) {
+    auto job = telling.run([&session, &work] { work(session); });
+    co_await job;
+    co_return Ok{};
+}
+
 struct Life {
     Ring& ring;
     Session& session;
@@ -326,6 +332,7 @@ int serve(Settings& settings) {
         log::warn("io_uring is not available for FUSE; switch it on with: echo 1 > /sys/module/fuse/parameters/enable_uring");
     mount.session = (*session)->raw();
     mount.dropPages = [&mount, &telling, &served = **session](u64 ino) { return dropPages(mount, telling, served, ino); };
+    mount.caches.offThread = [&telling, &served = **session](const Caches::Job& job) { return offThread(telling, served, job); };
     if ((*session)->expiresNames())
         mount.caches.expireNames = [&telling, &served = **session](const Caches::KernelNames& names) {
             return expireNames(telling, served, names);

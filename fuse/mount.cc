@@ -44,13 +44,16 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
 
 Mount::~Mount() {
     client.metadata.locks().setTold({});
+    client.metadata.locks().setLeaseEnds({});
     client.spaceWait.unwanted = {};
     client.spaceWait.reservedDataWaits = {};
 }
 
 void Mount::startBackground() {
-    client.metadata.watches().start(
-        {[this](const shard::Notice& notice) { caches.changed(notice); }, [this](ShardId shard) { caches.missed(shard); }});
+    client.metadata.watches().start({[this](const shard::Notice& notice) { caches.changed(notice); },
+                                     [this](ShardId shard) { caches.missed(shard); },
+                                     [this](InodeId inode, u64 question) { closedHolders.asked(inode, question); }});
+    client.metadata.locks().setLeaseEnds([this](InodeId inode) { return unlocking.leaseEnds(inode); });
     if (options.leases)
         client.metadata.leases().start(
             options.async_close ? client::Commit::kLater : client::Commit::kNow,
@@ -98,6 +101,7 @@ Task<Result<>> Mount::waitBriefly(AskedPtr asked) {
 
 Task<> Mount::finish(std::shared_ptr<Event> done) {
     stop_.set();
+    client.metadata.locks().setLeaseEnds({});
     client.folds.stop();
     client.spaceWait.stop();
     auto told = accessTimes.done().wait(clock, kAccessTimesGrace);
@@ -244,11 +248,8 @@ double Mount::fresh(const Node& node) {
 Task<Result<>> Mount::seeUnderLock(NodePtr node, Attributes now) {
     const bool other = node->cachedContent != now.content || node->cachedGeneration != now.generation;
     if (node->attributes.generation <= now.generation || node->attributes.content != now.content) heardNow(node, now);
-    if (!other || node->direct > 0 || !dropPages) co_return Ok{};
-    CO_TRY_OK(co_await dropPages(node->ino));
-    caches.forgetAttributes(*node); // no notice disturbs the request for the new size
-    node->cachedContent = now.content;
-    node->cachedGeneration = now.generation;
+    CO_TRY_OK(co_await caches.showAnew(node, now));
+    if (other) caches.forgetAttributes(*node); // no notice disturbs the request for the new size
     co_return Ok{};
 }
 
@@ -439,18 +440,19 @@ Task<> Mount::renewHolds() {
         auto waiting = stop_.wait(clock, kHoldSoon);
         const bool stopped = co_await waiting;
         if (stopped) co_return Ok{};
-        std::map<ShardId, std::vector<NodePtr>> due;
+        std::map<ShardId, std::vector<NodePtr>> due, open;
         for (const auto& one : std::map(withContent_)) {
             const NodePtr node = one.second.lock();
             // Where nobody writes any more, or not soon, what was sent still needs a reservation that lives.
             const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
             if (stream && (stream->lapsed() || stream->copies())) tasks_.spawn(pour(node));
-            if (node && !node->locks) caches.follow(node); // the shard sends notices only for 30 s after a look
+            if (node) open[node->id.shard()].push_back(node);
             if (!node || node->handles == 0 || node->pending || node->dropped || clock.now().value < node->holdDue) continue;
             std::vector<NodePtr>& of_shard = due[node->id.shard()];
             of_shard.push_back(node);
             if (of_shard.size() == kHeldAtOnce) tasks_.spawn(holdAll(std::exchange(of_shard, {})));
         }
+        for (auto& of_shard : open) tasks_.spawn(caches.followAll(std::move(of_shard.second)));
         for (auto& of_shard : due)
             if (!of_shard.second.empty()) tasks_.spawn(holdAll(std::move(of_shard.second)));
     }

@@ -11,6 +11,7 @@
 #include "fuse/access_times.h"
 #include "fuse/allowance.h"
 #include "fuse/caches.h"
+#include "fuse/closed_holders.h"
 #include "fuse/closes.h"
 #include "fuse/handles.h"
 #include "fuse/locks.h"
@@ -21,6 +22,7 @@
 #include "fuse/options.h"
 #include "fuse/permissions.h"
 #include "fuse/request.h"
+#include "fuse/unlocking.h"
 
 namespace skua::fuse {
 
@@ -145,6 +147,9 @@ public:
     AccessTimes accessTimes{*this, stop_};
     Allowance allowance{*this, stop_};
     LockWaits lockWaits;
+    OpenFiles openFiles;
+    Unlocking unlocking{*this};
+    ClosedHolders closedHolders{*this};
 
 private:
     Task<Result<>> commitFresh(NodePtr node);

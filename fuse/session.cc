@@ -94,12 +94,23 @@ void Session::dropPages(u64 ino) const {
     (void)!::write(device_, &message, sizeof message); // refused: it knows nothing of the inode
 }
 
-void Session::expireName(u64 dir, const std::string& name) const {
+void Session::storeByte(u64 ino, u64 offset, u8 byte) const {
+    struct {
+        fuse_out_header header;
+        fuse_notify_store_out store;
+    } message{{}, {ino, offset, sizeof byte, 0}};
+    message.header.len = sizeof message + sizeof byte;
+    message.header.error = FUSE_NOTIFY_STORE;
+    const iovec parts[] = {{&message, sizeof message}, {&byte, sizeof byte}};
+    (void)!::writev(device_, parts, 2); // refused: it knows nothing of the inode
+}
+
+void Session::expireName(u64 dir, const std::string& name, bool only) const {
     struct {
         fuse_out_header header;
         u64 dir;
         u32 length, flags;
-    } message{{}, dir, static_cast<u32>(name.size()), kExpireOnly};
+    } message{{}, dir, static_cast<u32>(name.size()), only ? kExpireOnly : 0};
     message.header.len = static_cast<u32>(sizeof message + name.size() + 1);
     message.header.error = FUSE_NOTIFY_INVAL_ENTRY;
     const iovec parts[] = {{&message, sizeof message}, {const_cast<char*>(name.c_str()), name.size() + 1}};

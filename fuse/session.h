@@ -65,9 +65,13 @@ public:
     // The kernel forgets size, times and pages of an inode. On a thread that does not serve: it waits for pages that are being
     // read.
     void dropPages(u64 ino) const;
+    // Puts a byte into the kernel's pages; the file is at least that long afterwards. On a thread that does not serve, too.
+    void storeByte(u64 ino, u64 offset, u8 byte) const;
     // The kernel looks the name up again before it uses it. On a thread that does not serve: it waits for the directory's lock.
     // Only if expiresNames(): kernels before Linux 6.5 may treat the name as deleted, and detach what is mounted on it.
-    void expireName(u64 dir, const std::string& name) const;
+    void expireName(u64 dir, const std::string& name, bool only = true) const;
+    // The same on every kernel, for a name that is known to be gone: the kernel treats it as deleted.
+    void removeName(u64 dir, const std::string& name) const { expireName(dir, name, false); }
     bool expiresNames() const { return expiresNames_; }
     // Takes the mount point away at once; `ended` comes when its last user has gone. On a thread that does
     // not serve: the kernel may send requests (dirty pages) and wait for them. Another mount that has taken its place stays.

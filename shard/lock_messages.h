@@ -44,6 +44,28 @@ struct KeepLocks {
     using Reply = Done;
 };
 
+// Before a refusal: the shard asks the mounts whose locks forbid `wanted` whether their files are still open
+// (shard/lock_questions.h). The sender repeats this request until the reply has no question.
+struct AskHolders {
+    MESSAGE(34, AskHolders)
+    InodeId inode;
+    FileLock wanted;  // the sender's, whatever its `client` says
+    u64 question = 0; // from the last reply; 0 at first
+    FIELDS(inode, wanted, question)
+    struct Reply {
+        u64 question = 0; // 0: nobody is left to wait for
+        FIELDS(question)
+    };
+};
+// A mount's answer to a kLockWanted notice.
+struct HolderAnswers {
+    MESSAGE(35, HolderAnswers)
+    u64 question = 0;
+    bool closing = false; // it may be about to release the lock, and wants to be asked again
+    FIELDS(question, closing)
+    using Reply = Done;
+};
+
 // The owner of a lock lease: an exclusive fcntl lock on a whole file, under which a client grants such locks by itself for a
 // moment. Other clients get Busy instead of Conflict.
 inline constexpr u64 kLockLease = ~u64{0};

@@ -99,6 +99,16 @@ Result<GetLock::Reply> holder(const Reading& r, const GetLock& op) {
     return reply;
 }
 
+std::set<ClientId> clientsToAsk(const Reading& r, const AskHolders& op) {
+    constexpr u32 kHoldersAreAskedSince = 6;
+    std::set<ClientId> clients;
+    const auto wanted = checked(r.client, op.inode, op.wanted);
+    if (!wanted || r.now.level < kHoldersAreAskedSince) return clients;
+    for (const FileLock& lock : locksOn(r.rows, r.now, op.inode))
+        if (lock.client != r.client && findConflict({lock}, *wanted)) clients.insert(lock.client);
+    return clients;
+}
+
 Result<SetLock::Reply> set(Context& ctx, const SetLock& op) {
     TRY(FileLock wanted, checked(ctx.client, op.inode, op.lock));
     TRY(const Inode inode, inodes::load(ctx.config, ctx.rows, op.inode));

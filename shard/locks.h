@@ -7,6 +7,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include "shard/context.h"
 
 namespace skua::shard::locks {
@@ -18,6 +19,8 @@ inline constexpr std::size_t kMostOnAFile = 4'096; // locks of all clients toget
 Result<> admit(const Reading&, const SetLock&);
 Result<SetLock::Reply> set(Context&, const SetLock&);
 Result<GetLock::Reply> holder(const Reading&, const GetLock&);
+// The other clients whose locks forbid the wanted one. None below level 6, which has the notice that asks them.
+std::set<ClientId> clientsToAsk(const Reading&, const AskHolders&);
 Result<> keep(Context&, Age session);
 // LockLost: what was written under the locks of this session must not be committed. 0: it was written under none.
 Result<> check(const Context&, Age session);

@@ -395,10 +395,11 @@ struct AbandonBlocks {
 // --- watches and leases ----------------------------------------------------------------------------------
 
 enum class NoticeKind : u8 {
-    kInode = 0,     // the attributes, the content or the extended attributes of `inode` have changed
-    kBareInode = 1, // the same, and the inode has no extended attributes now
-    kName = 2,      // `name` in the directory `inode` refers to `target` now (0: to nothing)
-    kRecall = 3,    // another client needs the leased directory `inode`
+    kInode = 0,      // the attributes, the content or the extended attributes of `inode` have changed
+    kBareInode = 1,  // the same, and the inode has no extended attributes now
+    kName = 2,       // `name` in the directory `inode` refers to `target` now (0: to nothing)
+    kRecall = 3,     // another client needs the leased directory `inode`
+    kLockWanted = 4, // another client wants a lock on `inode`; `target` is the number of the question (AskHolders)
 };
 struct Notice {
     NoticeKind kind{};
@@ -419,6 +420,13 @@ struct Watch {
         std::vector<Notice> notices;
         FIELDS(cursor, gap, notices)
     };
+};
+
+// The notices that the next Watch will bring, at once. `cursor` is the one that this Watch must have.
+struct PeekNotices {
+    MESSAGE(47, PeekNotices)
+    FIELDS()
+    using Reply = Watch::Reply;
 };
 
 // Ends the lease on one directory.
@@ -538,7 +546,7 @@ using Request =
                  LinkHere, MakeDirHere, RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock,
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
-                 ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast>;
+                 ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices>;
 
 // Format's config.
 struct ShardConfig {

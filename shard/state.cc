@@ -134,7 +134,8 @@ bool Shard::clientsMayAsk(std::string_view body) const {
     }
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
-                        Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast>(body) ||
+                        Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast, AskHolders, HolderAnswers, PeekNotices>(
+               body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
                         RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases,
@@ -197,6 +198,16 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
                 const auto reply = leading_->watchers.poll(command.client, op, now.age, last);
                 if (!reply) return std::nullopt;
                 return raft::answerOf(*reply);
+            } else if constexpr (std::is_same_v<Op, PeekNotices>) {
+                return raft::Answer{{}, wire::encode(leading_ ? leading_->watchers.peek(command.client) : Watch::Reply{})};
+            } else if constexpr (std::is_same_v<Op, AskHolders>) {
+                if (!leading_) return raft::Answer{{}, wire::encode(AskHolders::Reply{})};
+                leading_->recalled = true;
+                const auto holders = locks::clientsToAsk(reading, op);
+                return raft::Answer{{}, wire::encode(leading_->questions.ask(op, holders, leading_->watchers, now.age))};
+            } else if constexpr (std::is_same_v<Op, HolderAnswers>) {
+                if (leading_) leading_->questions.answered(command.client, op);
+                return raft::Answer{{}, wire::encode(Done{})};
             } else if constexpr (std::is_same_v<Op, CheckTotals>) {
                 auto reply = read<Op>(reading, op);
                 if (reply && leading_) reply->changes = leading_->changes;
@@ -318,7 +329,9 @@ void Shard::raiseNumbers(store::Transaction& rows) {
 
 void Shard::started(const store::Reader& rows, raft::Time now, raft::Leader& leader) {
     leading_.emplace();
-    leading_->watchers = Watchers(leader.random().next());
+    const u64 random = leader.random().next();
+    leading_->watchers = Watchers(random);
+    leading_->questions = LockQuestions(random);
     leading_->changes = now.wall.value;
     if (config(rows)) leading_->quotas.started(rows, config_->shard);
     std::vector<std::pair<ShardId, u64>> heads;

@@ -14,6 +14,7 @@
 #include "raft/state_machine.h"
 #include "shard/disks.h"
 #include "shard/expiry.h"
+#include "shard/lock_questions.h"
 #include "shard/locks.h"
 #include "shard/quotas.h"
 #include "shard/reclaim.h"
@@ -48,6 +49,7 @@ struct Leading {
     Reclaim reclaim;
     RootScheme root_scheme;
     locks::Contention contention;
+    LockQuestions questions;
     Writers writers;
     Watchers watchers;
     bool recalled = false;        // since hasNews() was asked

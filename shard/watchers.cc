@@ -19,6 +19,13 @@ std::optional<Result<Watch::Reply>> Watchers::poll(ClientId client, const Watch&
     return Watch::Reply{watcher.cursor, false, {notices.begin(), notices.end()}};
 }
 
+Watch::Reply Watchers::peek(ClientId client) const {
+    const auto found = watchers_.find(client);
+    if (found == watchers_.end()) return {};
+    const Watcher& watcher = found->second;
+    return {watcher.cursor, false, {watcher.notices.begin(), watcher.notices.end()}};
+}
+
 void Watchers::looked(ClientId client, InodeId inode) {
     if (!watchers_.contains(client)) return;
     std::vector<ClientId>& clients = recent_[inode];

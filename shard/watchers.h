@@ -26,6 +26,8 @@ public:
 
     // None: there is nothing to tell yet, and the request may wait.
     std::optional<Result<Watch::Reply>> poll(ClientId, const Watch&, Age now, bool last);
+    // The cursor is 0 for a client that does not watch.
+    Watch::Reply peek(ClientId) const;
     // Does nothing for a client that does not watch.
     void looked(ClientId, InodeId);
     // The writer gets no notice. It has looked at what it has changed.

@@ -59,7 +59,10 @@ bool anything(const shard::SetAttr& set) {
 Task<Result<>> resize(Mount& mount, NodePtr node, u64 size, bool commit) {
     Content& content = mount.contentOf(node);
     if (size > kMaxFileSize) co_return Error(Code::TooLarge, "a file has at most 2^60 bytes");
-    if (size != 0) { CO_TRY_OK(co_await content.ensureBase()); }
+    if (size != 0) {
+        CO_TRY_OK(co_await mount.refresh(node));
+        CO_TRY_OK(co_await content.ensureBase());
+    }
     if (size <= content.size()) mount.allowance.release(*node, size);
     content.truncate(size, mount.now());
     mount.changedHere(node);

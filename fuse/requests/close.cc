@@ -85,9 +85,9 @@ Task<> flush(Mount& mount, Request request, NodePtr node, bool commit, bool writ
     co_return Ok{};
 }
 
-Task<> publishAndUnlock(Mount& mount, NodePtr node, u64 owner, std::shared_ptr<Event> done) {
+Task<> publishAndUnlock(Mount& mount, NodePtr node, u64 owner, LockCaller caller, std::shared_ptr<Event> done) {
     (void)co_await mount.publish(node);
-    (void)co_await releaseLocks(mount, node, LockKind::kRange, owner);
+    (void)co_await releaseLocks(mount, node, LockKind::kRange, owner, caller);
     done->set();
     co_return Ok{};
 }
@@ -95,7 +95,7 @@ Task<> publishAndUnlock(Mount& mount, NodePtr node, u64 owner, std::shared_ptr<E
 // The first close() of a process ends its fcntl() locks on the file. What was written under them is there by then.
 Task<> flushLocked(Mount& mount, Request request, NodePtr node, u64 owner, bool writes) {
     auto done = std::make_shared<Event>();
-    mount.start(publishAndUnlock(mount, node, owner, done));
+    mount.start(publishAndUnlock(mount, node, owner, {0, request.pid(), request.pid()}, done));
     if (callers::killed(request.pid())) {
         auto waiting = done->wait(mount.clock, kKilledWaits);
         (void)co_await waiting;
@@ -117,14 +117,9 @@ Task<> fsync(Mount& mount, Request request, NodePtr node) {
     co_return Ok{};
 }
 
-struct Owner {
-    LockKind kind{};
-    u64 owner = 0;
-};
-
-Task<> release(Mount& mount, Request request, NodePtr node, bool writes, bool drop, std::vector<Owner> locks) {
+Task<> release(Mount& mount, Request request, NodePtr node, bool writes, bool drop, u64 handle, pid_t opener) {
     request.ok(); // nobody waits for it
-    for (const Owner& lock : locks) (void)co_await releaseLocks(mount, node, lock.kind, lock.owner);
+    co_await releaseLocksOfHandle(mount, node, handle, opener);
     if (drop) {
         auto turn = node->lock.acquire();
         co_await turn;
@@ -149,7 +144,7 @@ void onFlush(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
         node->exclusive && !mount.options.async_close && !mount.client.metadata.leases().settled(node->id.shard());
     const bool anything = handle.writes() && (decided || node->pending || node->content->dirty() || node->anyDeferred());
     const bool commit = anything && commitsNow(mount, handle, request.pid());
-    handle.lockOwners.erase(fi->lock_owner);
+    handle.flushed = true;
     if (mayHaveLocks(mount, *node, LockKind::kRange, fi->lock_owner)) {
         mount.start(flushLocked(mount, std::move(request), node, fi->lock_owner, handle.writes()));
         return;
@@ -164,14 +159,12 @@ void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     const NodePtr node = handle->node;
     const bool writes = handle->writes();
     const bool drop = mount.options.drop_on_kill && node->pending && node->handles == 1 && callers::killed(handle->opener);
-    // Of flock(), and of F_OFD_SETLK: those of processes have ended with FLUSH.
-    std::vector<Owner> locks;
-    if (handle->flocked) locks.push_back({LockKind::kWhole, handle->number});
-    for (const u64 owner : handle->lockOwners) locks.push_back({LockKind::kRange, owner});
+    const u64 number = handle->number;
+    const pid_t opener = handle->opener;
     node->direct -= handle->direct;
     node->editors -= handle->edits();
     delete handle;
-    mount.start(release(mount, Request(mount, req), node, writes, drop, std::move(locks)));
+    mount.start(release(mount, Request(mount, req), node, writes, drop, number, opener));
 }
 
 void onFsync(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) {

@@ -13,6 +13,7 @@ namespace {
 FileHandle& handleOf(const fuse_file_info* fi) { return *reinterpret_cast<FileHandle*>(fi->fh); }
 
 Task<> read(Mount& mount, Request request, NodePtr node, u64 offset, u64 size, int flags, LockUser user, bool uncached) {
+    const OpenFiles::Reading reading(mount.openFiles, user.handle);
     const std::shared_ptr<Content> content = node->content;
     Result<> sure = Ok{};
     if (node->locks) sure = co_await checkLocks(mount, node, user);
@@ -139,6 +140,7 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
     }
     const LockUser user{handle, request.pid(), true};
     auto ready = co_await checkLocks(mount, node, user);
+    if (ready) ready = co_await mount.refresh(node);
     if (ready) ready = co_await node->content->ensureBase();
     const u64 end = offset + length;
     const bool punches = mode & FALLOC_FL_PUNCH_HOLE;
@@ -159,8 +161,15 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
 }
 
 Task<> lseek(Mount& mount, Request request, NodePtr node, u64 offset, int whence) {
-    (void)mount;
     const std::shared_ptr<Content> content = node->content;
+    // The kernel neither sends changed pages nor checks for other clients' changes before it asks.
+    const std::set<pid_t> caller{request.pid()};
+    co_await mount.caches.writeBackIfMapped(node, caller);
+    const auto heard = co_await mount.refresh(node);
+    if (!heard) {
+        request.fail(heard.error());
+        co_return Ok{};
+    }
     auto at = co_await content->seek(offset, whence == SEEK_DATA);
     if (at) request.position(*at);
     else if (at.code() == Code::NoAttribute) request.fail(ENXIO);
@@ -174,8 +183,8 @@ void onRead(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_inf
     const FileHandle& handle = handleOf(fi);
     Request request(mount, req);
     const LockUser user{handle.number, request.pid()};
-    mount.start(
-        read(mount, std::move(request), handle.node, static_cast<u64>(offset), size, handle.flags, user, handle.uncached));
+    mount.start(read(mount, std::move(request), handle.node, static_cast<u64>(offset), size, handle.flags, user,
+                     handle.uncached || handle.direct));
 }
 
 void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t offset, fuse_file_info* fi) {

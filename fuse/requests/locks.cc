@@ -61,17 +61,17 @@ struct Attempt {
     LockWish wish;
 };
 
-Task<> attempt(Mount& mount, NodePtr node, FileLock wanted, std::shared_ptr<Attempt> one) {
+Task<> attempt(Mount& mount, NodePtr node, FileLock wanted, LockCaller caller, std::shared_ptr<Attempt> one) {
     const std::shared_ptr<LockWish> wish(one, &one->wish);
-    one->result = co_await setLock(mount, node, wanted, wish);
+    one->result = co_await setLock(mount, node, wanted, caller, wish);
     one->done.set();
     co_return Ok{};
 }
 
 // Busy: the program has got a signal.
-Task<Result<>> attemptUnlessInterrupted(Mount& mount, Request& request, NodePtr node, FileLock wanted) {
+Task<Result<>> attemptUnlessInterrupted(Mount& mount, Request& request, NodePtr node, FileLock wanted, LockCaller caller) {
     const auto one = std::make_shared<Attempt>();
-    mount.start(attempt(mount, node, wanted, one));
+    mount.start(attempt(mount, node, wanted, caller, one));
     while (!one->done.isSet()) {
         auto waiting = one->done.wait(mount.clock, kLookForSignals);
         (void)co_await waiting;
@@ -93,7 +93,7 @@ bool circular(Mount& mount, const Node& node, const FileLock& wanted, u64& since
     return now - since >= kSurelyCircular;
 }
 
-Task<Result<>> waitFor(Mount& mount, Request& request, NodePtr node, FileLock wanted) {
+Task<Result<>> waitFor(Mount& mount, Request& request, NodePtr node, FileLock wanted, LockCaller caller) {
     if (mount.lockWaits.waiting >= kPlacesForLocks)
         co_return Error(Code::TooLarge, "too many programs of this mount wait for locks");
     if (request.answered() || !node->locks) co_return Error(Code::Busy); // it was killed, and has closed the file
@@ -107,17 +107,31 @@ Task<Result<>> waitFor(Mount& mount, Request& request, NodePtr node, FileLock wa
         if (request.interrupted() || request.answered()) co_return Error(Code::Busy);
         if (wanted.kind == LockKind::kRange && circular(mount, *node, wanted, since)) co_return Error(Code::Locked);
         if (lockHolderHere(mount, *node, wanted)) continue;
-        auto set = co_await attemptUnlessInterrupted(mount, request, node, wanted);
+        auto set = co_await attemptUnlessInterrupted(mount, request, node, wanted, caller);
         if (set.code() != Code::Conflict) co_return set;
     }
 }
 
-Task<> lock(Mount& mount, Request request, NodePtr node, FileLock wanted, bool waits) {
-    auto done = co_await attemptUnlessInterrupted(mount, request, node, wanted);
+Task<> awaitCloses(Mount& mount, const Request& request, NodePtr node, FileLock wanted) {
+    const std::function<bool()> gone = [&request] { return request.answered() || request.interrupted(); };
+    co_await mount.closedHolders.awaitRelease(node, wanted, gone);
+    co_return Ok{};
+}
+
+Task<Result<>> attemptAfterCloses(Mount& mount, Request& request, NodePtr node, FileLock wanted, LockCaller caller) {
+    co_await awaitCloses(mount, request, node, wanted);
+    if (request.answered() || request.interrupted()) co_return Error(Code::Conflict);
+    auto set = co_await attemptUnlessInterrupted(mount, request, node, wanted, caller);
+    co_return set.code() == Code::Busy ? Error(Code::Conflict) : set; // a call that does not block has no EINTR
+}
+
+Task<> lock(Mount& mount, Request request, NodePtr node, FileLock wanted, LockCaller caller, bool waits) {
+    auto done = co_await attemptUnlessInterrupted(mount, request, node, wanted, caller);
     if (done.code() == Code::Conflict) {
         // A flock() that changes a lock gives up the old one first: else two programs that do so would wait for each other.
-        if (wanted.kind == LockKind::kWhole) (void)co_await releaseLocks(mount, node, wanted.kind, wanted.owner);
-        if (waits) done = co_await waitFor(mount, request, node, wanted);
+        if (wanted.kind == LockKind::kWhole) (void)co_await releaseLocks(mount, node, wanted.kind, wanted.owner, caller);
+        if (waits) done = co_await waitFor(mount, request, node, wanted, caller);
+        else done = co_await attemptAfterCloses(mount, request, node, wanted, caller);
     }
     if (done) request.ok();
     else if (done.code() == Code::Busy) request.fail(EINTR);
@@ -128,6 +142,10 @@ Task<> lock(Mount& mount, Request request, NodePtr node, FileLock wanted, bool w
 
 Task<> find(Mount& mount, Request request, NodePtr node, FileLock wanted) {
     auto holder = co_await lockHolder(mount, node, wanted);
+    if (holder && *holder) {
+        co_await awaitCloses(mount, request, node, wanted);
+        holder = co_await lockHolder(mount, node, wanted);
+    }
     if (!holder) {
         fail(request, holder.error());
         co_return Ok{};
@@ -145,6 +163,12 @@ Task<> find(Mount& mount, Request request, NodePtr node, FileLock wanted) {
     co_return Ok{};
 }
 
+void startLock(Mount& mount, Request request, FileHandle& handle, const FileLock& wanted, bool waits) {
+    handle.flushed = false;
+    const LockCaller caller{handle.number, request.pid(), handle.opener};
+    mount.start(lock(mount, std::move(request), handle.node, wanted, caller, waits));
+}
+
 } // namespace
 
 void onGetlk(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* asked) {
@@ -154,21 +178,18 @@ void onGetlk(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* asked
 
 void onSetlk(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* asked, int waits) {
     Mount& mount = Mount::of(req);
-    FileHandle& handle = handleOf(fi);
-    handle.lockOwners.insert(fi->lock_owner);
-    mount.start(lock(mount, Request(mount, req), handle.node, rangeOf(*asked, fi->lock_owner), waits != 0));
+    startLock(mount, Request(mount, req), handleOf(fi), rangeOf(*asked, fi->lock_owner), waits != 0);
 }
 
 void onFlock(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, int operation) {
     Mount& mount = Mount::of(req);
     FileHandle& handle = handleOf(fi);
-    handle.flocked = true;
     FileLock wanted;
     wanted.owner = handle.number; // the kernel's number of an open file may soon be another one's
     wanted.type = operation & LOCK_UN ? LockType::kNone : operation & LOCK_EX ? LockType::kExclusive : LockType::kShared;
     Request request(mount, req);
     wanted.pid = static_cast<u32>(request.pid());
-    mount.start(lock(mount, std::move(request), handle.node, wanted, !(operation & LOCK_NB)));
+    startLock(mount, std::move(request), handle, wanted, !(operation & LOCK_NB));
 }
 
 } // namespace skua::fuse

@@ -38,6 +38,7 @@ FileHandle* newHandle(Mount& mount, const NodePtr& node, const Request& request,
     handle->flags = fi.flags;
     handle->opener = request.pid();
     handle->number = ++mount.handles;
+    handle->listed.emplace(mount.openFiles, handle->number, *handle);
     const bool alone = node->handles == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
     handle->direct = mount.directIo && (node->direct > 0 || alone);
     node->direct += handle->direct;
@@ -160,6 +161,7 @@ Task<> open(Mount& mount, Request request, NodePtr node, fuse_file_info fi) {
         auto waiting = following->wait();
         (void)co_await waiting;
     }
+    if (!keep && node->handles == 1 && (fi.flags & O_ACCMODE) != O_WRONLY) co_await mount.caches.raiseSize(node);
     if (keep) mount.accessTimes.openedWithPages(node, fi.flags);
     if (request.takesPrivileges()) (void)co_await lockAndDropPrivileges(mount, node, request.caller());
     FileHandle* handle = newHandle(mount, node, request, fi, fi.flags & O_TRUNC);
