@@ -59,6 +59,8 @@ public:
 
     // Null: not in the map (suspectMap() was called). Valid until the next await.
     const Service* service(BlockServiceId id);
+    // The map has had this disk or a later one, and does not have it now. Disks get their ids in order.
+    bool wasRemoved(BlockServiceId id) const { return id <= lastDisk_ && !services_.contains(id.value); }
     // All disks, by id.
     const std::map<u32, Service>& services();
     const std::map<u32, registry::ServerHint>& serverHints() const { return serverHints_; }
@@ -86,6 +88,7 @@ private:
     std::map<u32, std::vector<net::Address>> groups_;
     std::map<u32, Service> services_;
     std::map<u32, registry::ServerHint> serverHints_;
+    BlockServiceId lastDisk_; // the highest that a map had
     u64 edition_ = 0;
     bool stopping_ = false, started_ = false;
     bool moved_ = false;     // registry_ is newer than the map

@@ -185,6 +185,7 @@ shard::EditContent Editor::requestOver(const Attributes& base, u64 size) const {
     request.base = base.generation;
     request.size = size;
     request.mtime = edit_.mtime;
+    request.ctime = edit_.ctime;
     return request;
 }
 

@@ -28,6 +28,7 @@ struct Edit {
     std::vector<Buffer> append;    // go behind the end found at each try
     std::optional<u64> size;       // exactly this afterwards; none: as far as base and pieces reach
     std::optional<Wall> mtime;
+    Wall ctime;    // 0: the time of the commit
     Policy policy; // resolved, of the file's directory; empty: the cluster's default
     // Only over this generation of this content: else OutcomeUnknown, and nothing is done.
     std::optional<std::pair<ContentId, Generation>> over;

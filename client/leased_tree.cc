@@ -21,7 +21,7 @@ void setGiven(Attributes& a, const Op& op, Wall now) {
     a.uid = op.uid.value_or(a.uid);
     a.gid = op.gid.value_or(a.gid);
     a.atime = op.atime.value_or(a.atime);
-    a.ctime = now;
+    a.ctime = shard::changeTime(op.ctime, a.ctime, now);
 }
 } // namespace
 
@@ -101,8 +101,8 @@ bool LeasedTree::reserve(InodeId dir, const std::string& name) {
     return true;
 }
 
-void LeasedTree::fill(InodeId dir, const std::string& name, const Attributes& file) {
-    if (leased(dir)) add(dir, name, file.inode, file.birth);
+void LeasedTree::fill(InodeId dir, const std::string& name, const shard::CommitFile::Reply& file) {
+    if (leased(dir)) add(dir, name, file.attributes.inode, file.timeOfDirectory());
 }
 
 // --- reads -------------------------------------------------------------------------------------------------
@@ -163,7 +163,9 @@ LeasedTree::Local<shard::CommitFile> LeasedTree::decide(const shard::CommitFile&
     a.size = a.stored = op.content.size;
     if (op.atime != Wall{}) a.atime = op.atime;
     if (op.mtime != Wall{}) a.mtime = op.mtime;
-    return shard::CommitFile::Reply{a, {}};
+    a.ctime = shard::changeTime(op.ctime, {}, now);
+    a.birth = op.birth == Wall{} ? a.ctime : std::min(op.birth, a.ctime);
+    return shard::CommitFile::Reply{a, {}, now};
 }
 
 // Only the first edit: a shard that was recovered gives another generation than the next one (core/data/generation.h).
@@ -181,6 +183,10 @@ LeasedTree::Local<shard::EditContent> LeasedTree::decide(const shard::EditConten
 LeasedTree::Local<shard::SetAttr> LeasedTree::decide(const shard::SetAttr& op, Wall now) {
     Attributes* a = attributesOf(op.inode);
     if (!a) return std::nullopt;
+    if (op.by_reading) {
+        a->atime = op.atime.value_or(a->atime);
+        return shard::SetAttr::Reply{*a};
+    }
     setGiven(*a, op, now);
     if (op.atime_now) a->atime = now;
     a->mtime = op.mtime_now ? now : op.mtime.value_or(a->mtime);

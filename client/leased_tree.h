@@ -47,7 +47,7 @@ public:
     // A file with blocks is committed by a request of its own. The tree decides nothing about its name until fill() is called.
     // False: the name is not a free one in a leased directory.
     bool reserve(InodeId dir, const std::string& name);
-    void fill(InodeId dir, const std::string& name, const Attributes& file);
+    void fill(InodeId dir, const std::string& name, const shard::CommitFile::Reply& file);
 
 private:
     // None: the tree cannot tell. An empty id: the name is free.

@@ -132,7 +132,7 @@ Task<Result<shard::CommitFile::Reply>> Leases::send(GroupId group, shard::Commit
     Result<shard::CommitFile::Reply> reply = ready ? Error(Code::Io) : ready.error();
     if (ready) reply = co_await caller_.mutate(group, std::move(request));
     if (!reply) letGo(dir);
-    else if (LeasedTree* still = treeIn(dir.shard())) still->fill(dir, name, reply->attributes);
+    else if (LeasedTree* still = treeIn(dir.shard())) still->fill(dir, name, *reply);
     co_return reply;
 }
 

@@ -14,13 +14,15 @@ constexpr int kLooks = 5; // at the map, until it says what the shard knows
 constexpr u64 kLookAgain = 200 * kMillisecond;
 
 bool outdated(Client& client, const shard::SpanWithProofs& s) {
+    u32 alive = 0;
     for (std::size_t i = 0; i < s.span.blocks.size() && i < s.proofs.size(); i++) {
         const BlockServiceId id = s.span.blocks[i].service;
         const Service* service = id.value != 0 ? client.cluster.service(id) : nullptr;
         if (id.value != 0 && (!service || service->state == registry::DiskState::kRemoved)) return true;
         if (service && s.proofs[i].incarnation < service->incarnation) return true;
+        alive += service && service->state != registry::DiskState::kDead;
     }
-    return false;
+    return alive < s.span.geometry.data && !s.span.geometry.hole();
 }
 
 // Under which a span of that geometry and length is one span.
@@ -70,12 +72,15 @@ Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId co
             if (outdated(client, spans[i])) which.push_back(i);
     }
     if (which.empty()) co_return Error(Code::Stale, "a disk has appeared elsewhere, and the map does not say which");
-    log::warn("written anew: a disk has appeared elsewhere since content={} spans={}", content.value, which.size());
+    log::warn("written anew: disks have moved or are lost content={} spans={}", content.value, which.size());
     const Generation none;
     CO_TRY(auto key, co_await client.metadata.spans(content, none, 0, 0)); // no span: the key alone
     for (const std::size_t i : which) {
         OldSpan before{content, key.read_key, spans[i].span};
-        CO_TRY(spans[i], co_await writtenAnew(client, id, content, std::move(before)));
+        auto anew = co_await writtenAnew(client, id, content, std::move(before));
+        if (anew.code() == Code::Io || anew.code() == Code::Corrupt)
+            co_return Error(Code::Stale, "disks were lost while the file was written; write it again: " + anew.error().detail);
+        CO_TRY(spans[i], std::move(anew));
     }
     co_return Ok{};
 }

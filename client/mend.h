@@ -2,8 +2,11 @@
 // incarnation's receipt: what was written to it then may not be on what is called that disk now). Each such span is read
 // from its other blocks, decoded where need be, and written anew under new block ids of the same reservation.
 //
-// In place; Stale if by the newest map no span has such a block, Expired if the reservation is not known any more, else
-// the reader's or the writer's error. What the old blocks hold becomes garbage with the reservation's end.
+// The same goes for spans on a removed disk, or on more dead disks than they have parity.
+//
+// In place. Stale: by the newest map no span has such a block, or a span cannot be copied; a caller that still has the bytes
+// writes them again. Expired if the reservation is not known any more, else the reader's or the writer's error.
+// What the old blocks hold becomes garbage with the reservation's end.
 #pragma once
 
 #include <vector>

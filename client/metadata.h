@@ -160,6 +160,7 @@ private:
     Mend mend_;
     std::map<u64, Remembered> policies_;
     Spread spread_;
+    u32 removersRefused_ = 0; // unlinks to send without their remover, because a shard was below kRemoversLevel
     Quotas quotas_{clock_, caller_};
 };
 

@@ -69,7 +69,7 @@ Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode
 
 Task<Result<>> Metadata::rmdir(InodeId dir, std::string name, Remover remover) {
     CO_TRY_OK(checkName(name));
-    if (spread_.level() < kRemoversLevel) remover = {};
+    if (remover.process != 0 && !spread_.hasLevel(kRemoversLevel)) remover = {};
     if (spread_.mayUseShards()) {
         shard::RemoveDirHere here{dir, name, remover};
         auto removed = co_await leases_.mutate(groupOf(dir.shard()), here);
@@ -84,13 +84,18 @@ Task<Result<>> Metadata::rmdir(InodeId dir, std::string name, Remover remover) {
 Task<Result<shard::Unlink::Reply>> Metadata::unlinkEntry(InodeId dir, std::string name, InodeId expected, bool hold,
                                                          Remover remover) {
     CO_TRY_OK(checkName(name));
-    // A client that has just started does not know the level, and tries. It has no lease yet, so a refusal costs no batch.
-    if (const u32 level = spread_.level(); level != 0 && level < kRemoversLevel) remover = {};
+    // A client without leases need not know the level: it tries, because a refusal costs it no batch.
+    const bool accepted = leases_.any() ? spread_.hasLevel(kRemoversLevel) : removersRefused_ == 0;
+    if (!accepted) remover = {};
+    if (removersRefused_ > 0) removersRefused_--;
     shard::Unlink request{dir, name, expected, hold, remover};
     auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
-    if (reply.code() == Code::NotSupported && remover.process != 0) {
+    if ((reply.code() == Code::NotSupported || reply.code() == Code::Invalid) && remover.process != 0) {
+        constexpr u32 kTryAgainAfter = 1'000;
+        const bool older = reply.code() == Code::NotSupported; // Invalid may also be about the name
         request.remover = {};
         reply = co_await leases_.mutate(groupOf(dir.shard()), request);
+        if (older || reply) removersRefused_ = kTryAgainAfter;
     }
     co_return reply;
 }

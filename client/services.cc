@@ -172,8 +172,9 @@ void Services::giveUp(BlockServiceId service) {
 }
 
 bool Services::lost(BlockServiceId service) {
-    const Service* s = cluster_.service(service); // one that the map does not have is newer than the map
-    return s && (s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved);
+    const Service* s = cluster_.service(service);
+    if (!s) return cluster_.wasRemoved(service);
+    return s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
 }
 
 void DiskWait::waits(const std::string& missing) {

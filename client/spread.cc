@@ -1,5 +1,6 @@
 #include "client/spread.h"
 
+#include <algorithm>
 #include <numeric>
 #include "shard/messages.h"
 
@@ -16,21 +17,46 @@ bool isCrowded(const std::vector<u64>& inodes, ShardId shard) {
     return inodes[shard.value] > mean + mean / 4 + kAnyway;
 }
 
-bool Spread::mayUseShards() { return level() >= shard::MakeDirHere::kSince; }
+bool Spread::mayUseShards() { return hasLevel(shard::MakeDirHere::kSince); }
 
-u32 Spread::level() {
-    if (level_ >= kLevel || askingLevel_ || (levelAt_.value != 0 && clock_.now().value < levelAt_.value + kLevelEvery))
-        return level_;
+bool Spread::hasLevel(u32 level) {
+    if (level_ >= level) return true;
+    if (askingLevel_ || (levelAt_.value != 0 && clock_.now().value < levelAt_.value + kLevelEvery)) return false;
     levelAt_ = clock_.now();
     askingLevel_ = true;
-    tasks_.spawn(askLevel());
-    return level_;
+    tasks_.spawn(askLevel(level));
+    return level_ >= level;
 }
 
-Task<> Spread::askLevel() {
+// Shards reach a level a moment after the registry. One that has not would refuse a commit, or a whole batch.
+Task<bool> Spread::shardsHaveLevel() {
+    constexpr int kLooks = 100;
+    constexpr u64 kLookAgain = 20 * kMillisecond;
+    const shard::CountUncommitted nothing;
+    int looks = 0;
+    for (u16 s = 0; s < cluster_.shards();) {
+        const GroupId group = groupOf(ShardId{s});
+        const auto answer = co_await caller_.query(group, nothing);
+        if (answer) {
+            s++;
+            continue;
+        }
+        if (answer.code() != Code::NotSupported || ++looks == kLooks) co_return false;
+        Sleep nap(clock_, kLookAgain);
+        co_await nap;
+    }
+    co_return cluster_.shards() > 0;
+}
+
+Task<> Spread::askLevel(u32 wanted) {
+    constexpr u32 kProbed = shard::CountUncommitted::kSince;
     const registry::GetLevels ask;
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
-    if (levels) level_ = levels->ready;
+    if (levels) level_ = std::min(levels->ready, kProbed - 1);
+    if (levels && levels->ready >= kProbed && wanted >= kProbed) {
+        const bool reached = co_await shardsHaveLevel();
+        if (reached) level_ = levels->ready;
+    }
     askingLevel_ = false;
     co_return Ok{};
 }

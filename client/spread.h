@@ -18,13 +18,14 @@ public:
     bool stays(InodeId dir);
     // Shards may make and remove directories without the coordinator: the cluster has that level. Asked in the background.
     bool mayUseShards();
-    // The level that all groups have reached, as far as this client has heard; 0: it has not heard yet. Asked in the background.
-    u32 level();
+    // The cluster has at least this level, as far as is known. If not, the registry is asked in the background.
+    bool hasLevel(u32 level);
     Task<> stopped();
 
 private:
     Task<> count(ShardId shard);
-    Task<> askLevel();
+    Task<> askLevel(u32 wanted);
+    Task<bool> shardsHaveLevel();
 
     Clock& clock_;
     Cluster& cluster_;

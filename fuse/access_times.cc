@@ -18,6 +18,8 @@ Wall mtimeOf(const Node& node) {
     const bool dirty = node.content && node.content->dirty();
     return dirty ? node.content->mtime().value_or(node.attributes.mtime) : node.attributes.mtime;
 }
+
+bool serversStoreIt(Mount& mount) { return mount.client.metadata.spread().hasLevel(shard::kGivenTimesLevel); }
 } // namespace
 
 Wall AccessTimes::of(const Node& node) const {
@@ -36,6 +38,7 @@ bool AccessTimes::allowed(bool directory) {
 
 void AccessTimes::read(const NodePtr& node, int flags) {
     if (flags & O_NOATIME) return;
+    if (const auto it = waiting_.find(node->id.value); it != waiting_.end()) it->second.certain = true;
     const Wall now = mount_.now(), before = of(*node);
     if (before.value == 0) return; // nobody has asked for its attributes yet
     if (node->dropped || !allowed(node->directory())) return;
@@ -48,21 +51,38 @@ void AccessTimes::read(const NodePtr& node, int flags) {
     waiting_[node->id.value] = {now, node};
     if (!done_.isSet()) return;
     done_.reset();
+    (void)serversStoreIt(mount_); // known by the time that it is sent
     mount_.start(sendLater());
 }
 
 void AccessTimes::openedWithPages(const NodePtr& node, int flags) {
-    if ((flags & O_ACCMODE) != O_RDONLY || node->attributes.size == 0) return;
+    if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_NOATIME) || node->attributes.size == 0) return;
     const Wall before = of(*node);
-    read(node, flags);
+    probablyRead(node);
     if (of(*node) != before) mount_.caches.forgetAttributes(*node);
+}
+
+void AccessTimes::probablyRead(const NodePtr& node) {
+    const auto before = waiting_.find(node->id.value);
+    const bool certain = before != waiting_.end() && before->second.certain;
+    read(node);
+    if (const auto it = waiting_.find(node->id.value); it != waiting_.end()) it->second.certain = certain;
+}
+
+void AccessTimes::closed(const NodePtr& node, int flags) {
+    const auto it = waiting_.find(node->id.value);
+    if (it == waiting_.end() || it->second.certain) return;
+    it->second.certain = true;
+    if (!(flags & O_NOATIME)) return;
+    waiting_.erase(it);
+    mount_.caches.forgetAttributes(*node);
 }
 
 Task<> AccessTimes::sendLater() {
     for (bool stopped = false; !stopped && !waiting_.empty();) {
         auto waiting = stop_.wait(mount_.clock, kGather);
         stopped = co_await waiting;
-        (void)co_await sendAll();
+        if (serversStoreIt(mount_)) (void)co_await sendAll();
     }
     done_.set();
     co_return Ok{};
@@ -92,7 +112,7 @@ Task<> AccessTimes::send(u64 id, Semaphore& turns) {
         locked.emplace(node);
         it = waiting_.find(id);
     }
-    // Not while a program reads it: the ctime that moves, too, would tell tar that the file was changed.
+    // Not while it is open: closed() may take the time back.
     const bool later = node && !stop_.isSet() && (node->handles > 0 || (node->content && node->content->dirty()));
     if (it != waiting_.end() && !allowed(InodeId{id}.isDirectory())) {
         waiting_.erase(it);
@@ -102,6 +122,7 @@ Task<> AccessTimes::send(u64 id, Semaphore& turns) {
         shard::SetAttr set;
         set.inode = InodeId{id};
         set.atime = it->second.at;
+        set.by_reading = true;
         const u64 before = node ? node->changed : 0;
         auto now = co_await mount_.client.metadata.setAttr(set);
         if (now && node && node->changed == before) mount_.heardNow(node, *now);

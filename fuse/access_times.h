@@ -1,9 +1,9 @@
 // Access times, as `relatime` has them: reading moves atime if the file was changed since it was last read, or if that is two
 // days ago. This mount shows the new time at once; the servers hear of it some seconds later, many files together.
 //
-// The request that tells them (SetAttr) moves ctime, too, which a local disk does not do. So there are fewer reasons than in
-// the kernel. A ctime that is newer than atime is none: it would be one for ever. And two days, not one: a nightly backup
-// that looks at ctime copies what it read the night before once more, but that read must not move ctime again.
+// Reading never moves ctime. Shards below level 6 cannot store atime without it, so until then only this mount shows the time.
+// Each new time costs a commit, so there are fewer reasons than in the kernel: a newer ctime is none, and a nightly backup
+// moves atime only every other night.
 #pragma once
 
 #include <functional>
@@ -20,10 +20,14 @@ public:
     // Sends the rest when `stop` is set; done() comes then.
     AccessTimes(Mount& mount, Event& stop) : mount_(mount), stop_(stop) { done_.set(); }
 
-    // A program read its bytes, its names or its target, having opened it with `flags` (O_NOATIME).
+    // A program read its bytes, its names or its target, through a descriptor that has `flags` (O_NOATIME).
     void read(const NodePtr& node, int flags = 0);
     // A program opened it, and the kernel may have the bytes: we would not hear of the reads.
     void openedWithPages(const NodePtr& node, int flags);
+    // The same as read(), where the kernel does not say whether the descriptor has O_NOATIME by now. closed() decides.
+    void probablyRead(const NodePtr& node);
+    // `flags`: those that the descriptor had in the end.
+    void closed(const NodePtr& node, int flags);
     // A program has set it.
     void forget(const Node& node) { waiting_.erase(node.id.value); }
     // What programs here see.
@@ -37,6 +41,7 @@ private:
     struct Waiting {
         Wall at;
         std::weak_ptr<Node> node;
+        bool certain = true;
     };
     bool allowed(bool directory); // by the flags, which `mount -o remount` may have changed
     Task<> sendLater();

@@ -23,11 +23,17 @@ Task<Result<client::Ranges>> holesIn(Content& content, u64 from, u64 to) {
     }
     co_return holes;
 }
+
+// What the shards do not count towards the quota: uncommitted growth, and all of a file that was removed and is still open.
+u64 uncounted(const Node& node) {
+    const bool removed = node.content && node.attributes.nlink == 0;
+    return growthOf(node) + (removed ? node.attributes.stored : 0);
+}
 } // namespace
 
 u64 growthOf(const Node& node, u64 more, u64 size) {
     const Content* content = node.content.get();
-    if (!content || node.dropped || node.unlinked) return 0;
+    if (!content) return 0;
     const u64 before = node.attributes.stored, kept = content->noBase() ? 0 : before;
     const u64 after = std::min(std::max(size, content->size()), kept + content->overlay().bytes() + more);
     return after - std::min(after, before);
@@ -49,16 +55,16 @@ Task<Result<>> Allowance::checkQuota(NodePtr node, u64 more) {
     const InodeId quota = quotaOf(*node);
     if (quota.none()) co_return Ok{};
     std::set<NodePtr>& dirty = dirty_[quota];
-    std::erase_if(dirty, [](const NodePtr& other) { return growthOf(*other) == 0 && other->lock.free() > 0; });
+    std::erase_if(dirty, [](const NodePtr& other) { return uncounted(*other) == 0 && other->lock.free() > 0; });
     dirty.insert(node);
     if (more == 0) co_return Ok{};
+    if (node->attributes.stored > 0) (void)co_await mount_.refresh(node); // another client may have removed it
     shard::Amount all{more + promisedIn(quota), 0};
-    for (const NodePtr& one : dirty) all.bytes += growthOf(*one);
+    for (const NodePtr& one : dirty) all.bytes += uncounted(*one);
     co_return co_await mount_.client.metadata.quotas().check(quota, all);
 }
 
 Task<Result<>> Allowance::admit(NodePtr node, u64 from, u64 to) {
-    if (node->dropped) co_return Ok{};
     const auto promise = promises_.find(node->ino);
     const u64 covered = promise == promises_.end() ? 0 : promise->second.holes.bytesIn(from, to);
     const u64 growth = growthOf(*node, to - from, to) - growthOf(*node), rest = growth - std::min(growth, covered);
@@ -70,7 +76,7 @@ Task<Result<>> Allowance::admit(NodePtr node, u64 from, u64 to) {
     }
     CO_TRY_OK(fits);
     // A file with a promise may also overwrite what it has written, as far as the disks allow.
-    const bool in_blocks = std::max(to, node->content->size()) > kMaxInline;
+    const bool in_blocks = !node->dropped && std::max(to, node->content->size()) > kMaxInline;
     const client::FullSpan span(mount_.client.metadata.lastPolicyOf(node->dir));
     if (has_promise && (covered == to - from || to <= node->content->size())) mount_.client.claims.wrote(to - from, span);
     else if (in_blocks) { CO_TRY_OK(co_await mount_.client.claims.admit(to - from - covered, span)); }

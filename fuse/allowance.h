@@ -2,6 +2,7 @@
 //
 // Programs expect EDQUOT and ENOSPC from write(), so this counts the bytes of this mount that are not committed yet. A promise
 // covers the holes of a range. It ends where they are written or cut off, when the file is removed, and with the mount.
+// A removed file that a program goes on writing counts with all its bytes until it is closed.
 #pragma once
 
 #include <map>

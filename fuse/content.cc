@@ -375,6 +375,7 @@ Task<Result<std::optional<Attributes>>> Content::learn() {
 void Content::committed(const Attributes& attributes, const std::vector<Patch>& patches) {
     if (stream_ && !stream_->anyInVain()) {
         stream_->stop();
+        client_.committed(stream_->id());
         stream_.reset(); // all of it is in the file
     }
     const std::shared_ptr<client::FileReader> base = std::move(base_);

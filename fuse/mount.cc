@@ -4,6 +4,7 @@
 #include <sys/sysmacros.h>
 #include "client/file_time.h"
 #include "core/base/log.h"
+#include "core/base/version.h"
 #include "fuse/callers.h"
 
 namespace skua::fuse {
@@ -45,6 +46,7 @@ Mount::Mount(Clock& now, client::Client& c, MountOptions o)
 Mount::~Mount() {
     client.metadata.locks().setTold({});
     client.metadata.locks().setLeaseEnds({});
+    directoryHolds.stop();
     client.spaceWait.unwanted = {};
     client.spaceWait.reservedDataWaits = {};
 }
@@ -58,9 +60,19 @@ void Mount::startBackground() {
         client.metadata.leases().start(
             options.async_close ? client::Commit::kLater : client::Commit::kNow,
             [this](const shard::Decision& decision, const Error& why) { decisionLost(decision, why); });
-    (void)client.metadata.spread().mayUseShards(); // asks now, so that the first mkdir knows
+    tasks_.spawn(learnLevel());
     tasks_.spawn(renewHolds());
     tasks_.spawn(keepSpaceKnown());
+}
+
+// The first file and the first mkdir should know the level already, also soon after it has risen.
+Task<> Mount::learnLevel() {
+    constexpr int kEagerLooks = 60;
+    for (int look = 0; !stop_.isSet() && !client.metadata.spread().hasLevel(kLevel); look += look < kEagerLooks) {
+        auto next = stop_.wait(clock, look < kEagerLooks ? kSecond : kSpaceEvery);
+        (void)co_await next;
+    }
+    co_return Ok{};
 }
 
 // So that what df shows while servers are away is not much older.
@@ -139,11 +151,11 @@ struct stat Mount::statOf(const Node& node) {
     struct stat st = statOf(node.id, node.attributes);
     st.st_ino = node.ino;
     st.st_atim = client::timeOf(accessTimes.of(node));
+    st.st_ctim = client::timeOf(node.ctime());
     if (node.content && node.content->dirty()) {
         st.st_size = static_cast<off_t>(node.content->size());
         st.st_blocks = static_cast<blkcnt_t>((node.content->stored() + 511) / 512);
         if (node.content->mtime()) st.st_mtim = client::timeOf(*node.content->mtime());
-        st.st_ctim = client::timeOf(std::max(node.attributes.ctime, node.content->changedAt()));
     }
     st.st_blocks += static_cast<blkcnt_t>((allowance.promised(node) + 511) / 512);
     return st;
@@ -263,6 +275,7 @@ void Mount::discard(const NodePtr& node, const Error& why) {
     log::error("changes are lost path={} error={}", nodes.pathOf(node), why.message());
     node->lostBytes = why;
     node->content->discard();
+    node->deferred.ctime = {};
     giveBack(*node->content);
     changed(node);
     node->cachedContent = ContentId(); // the kernel's pages show them, too
@@ -318,7 +331,9 @@ Task<Result<NodePtr>> Mount::makeOurs(NodePtr dir, std::string name, u32 mode, c
     node->pending = true;
     node->truncating = truncating;
     node->newId = std::move(id);
+    node->above = nodes.upFrom(dir->id);
     nodes.addPending(node);
+    directoryHolds.created(node);
     contentOf(node);
     changed(node);
     changedHere(dir);
@@ -387,7 +402,9 @@ Task<Result<Attributes>> Mount::makeEmpty(InodeId dir, std::string name, Inherit
         request.xattrs = is.acls;
         request.content.content = id.content();
         request.content.inline_bytes.emplace();
+        if (givesTimes()) request.birth = request.atime = request.mtime = request.ctime = now();
         auto reply = co_await client.metadata.commitFile(std::move(request), when);
+        if (reply) newIn(dir, reply->timeOfDirectory());
         if (reply) co_return reply->attributes;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
         client.metadata.reservations().drop(dir.shard(), id.reservation());
@@ -411,6 +428,7 @@ void Mount::removed(const NodePtr& node) {
 void Mount::drop(const NodePtr& node) {
     nodes.removePending(node);
     nodes.unhint(node);
+    directoryHolds.left(node->dir);
     changedDir(node->dir);
     changed(node);
     node->dropped = true;
@@ -446,6 +464,7 @@ Task<> Mount::renewHolds() {
             // Where nobody writes any more, or not soon, what was sent still needs a reservation that lives.
             const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
             if (stream && (stream->lapsed() || stream->copies())) tasks_.spawn(pour(node));
+            if (stream && stream->checkDisks()) tasks_.spawn(feed(node->content, stream));
             if (node) open[node->id.shard()].push_back(node);
             if (!node || node->handles == 0 || node->pending || node->dropped || clock.now().value < node->holdDue) continue;
             std::vector<NodePtr>& of_shard = due[node->id.shard()];

@@ -13,6 +13,8 @@
 #include "fuse/caches.h"
 #include "fuse/closed_holders.h"
 #include "fuse/closes.h"
+#include "fuse/directory_checks.h"
+#include "fuse/directory_holds.h"
 #include "fuse/handles.h"
 #include "fuse/locks.h"
 #include "fuse/losses.h"
@@ -113,6 +115,8 @@ public:
     Task<Result<>> publish(NodePtr node); // after files that were closed earlier
     // The same, and it waits for what was decided under leases (client/leases.h), which publish() may leave for later.
     Task<Result<>> makeDurable(NodePtr node);
+    // Chooses the ctime that the next commit gives the file, and shows it from now on.
+    void fixChangeTime(Node& node);
     // The same for what is pending in a directory; the first error.
     Task<Result<>> publishNames(InodeId dir);
     // NoSpace: what the file would be after a write of so many bytes has no room on the disks, as far as is known.
@@ -146,6 +150,8 @@ public:
     Losses losses;
     AccessTimes accessTimes{*this, stop_};
     Allowance allowance{*this, stop_};
+    DirectoryChecks directoryChecks{*this};
+    DirectoryHolds directoryHolds{*this};
     LockWaits lockWaits;
     OpenFiles openFiles;
     Unlocking unlocking{*this};
@@ -159,11 +165,15 @@ private:
     Task<Result<>> commitInline(NodePtr node, Policy policy);
     Task<Result<>> commitWhole(NodePtr node, Policy policy, bool unconditionally);
     Task<Result<>> prepareStream(NodePtr node);
+    bool beginAnew(const NodePtr& node, Code refusal, int attempt);
+    Task<Result<>> moveToNewHome(NodePtr node);
     void renewIds(const NodePtr& node, ShardId shard);
     static Task<> feed(std::shared_ptr<Content> content, std::shared_ptr<Stream> stream);
     void giveBack(Content& content); // what was stored in vain
     static Task<> askOnce(Mount& mount, AskedPtr& slot, AskedPtr asked, Task<Result<>> (*ask)(Mount&));
     Task<> keepSpaceKnown();
+    Task<> learnLevel();
+    bool givesTimes() { return client.metadata.spread().hasLevel(shard::kGivenTimesLevel); }
     static Task<Result<>> refreshRoot(Mount& mount);
     Task<Result<bool>> arrivedUnheard(NodePtr node);
     Task<> watchInterrupted();

@@ -19,6 +19,10 @@ void Node::heard(const Attributes& now) {
     if (deferred.mtime) attributes.mtime = *deferred.mtime;
 }
 
+Wall Node::ctime() const {
+    return std::max({attributes.ctime, deferred.ctime, content && content->dirty() ? content->changedAt() : Wall{}});
+}
+
 Result<> Node::setXattr(const std::string& key, const std::string& value) {
     std::size_t all = key.size() + value.size();
     for (const shard::Xattr& x : xattrs)
@@ -180,6 +184,7 @@ void Nodes::removeName(const NodePtr& node) {
 void Nodes::removePending(const NodePtr& node) {
     removeName(node);
     node->pending = false;
+    node->above = {};
     node->newId = client::NewId(); // its reservation is kept as long as somebody has an id of it
 }
 
@@ -192,6 +197,14 @@ std::vector<NodePtr> Nodes::pendingIn(InodeId dir) {
 bool Nodes::anyPendingIn(InodeId dir) {
     auto it = pending_.lower_bound({dir, ""});
     return it != pending_.end() && it->first.dir == dir;
+}
+
+std::vector<NodePtr> Nodes::upFrom(InodeId dir) {
+    constexpr std::size_t kDeepest = 256; // names that are out of date can form a loop
+    std::vector<NodePtr> path;
+    for (NodePtr node = find(dir); node && node->id != kRoot && path.size() < kDeepest; node = find(node->dir))
+        path.push_back(node);
+    return path;
 }
 
 std::string Nodes::pathOf(InodeId dir, const std::string& name) {

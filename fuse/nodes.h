@@ -50,25 +50,27 @@ struct Node {
     u64 cachedUntil = 0;    // the kernel may use its attributes without asking
     bool resized = false;   // the kernel may not have taken in the new size yet (caches.cc)
     u64 sizeToldAt = 0;
+    u64 confirmedAt = 0; // of a directory: when the servers last said that it has its name (directory_checks.h)
     struct Acls {
         std::string access, defaults; // empty: none
         u64 until = 0, changes = 0;   // how long they are trusted; how often this mount has changed them
         bool any() const { return !access.empty() || !defaults.empty(); }
     } acls;
 
-    bool pending = false;             // its name and inode are ours alone
-    bool truncating = false;          // pending: made with O_TRUNC
-    bool nameless = false;            // pending: made with O_TMPFILE, and linkat() has not given it a name
-    bool linking = false;             // pending: linkat() does; a name that is taken is an error
-    bool dropped = false;             // was pending, and removed: never to be committed
-    bool unlinked = false;            // its last name was removed here, while it was open
-    bool held = false;                // the shard was asked to keep it
-    u64 holdDue = 0;                  // when to ask it again
-    client::NewId newId;              // pending
-    bool contentUsed = false;         // pending: newId's content went into a commit that failed
-    std::vector<shard::Xattr> xattrs; // pending
+    bool pending = false;                     // its name and inode are ours alone
+    bool truncating = false;                  // pending: made with O_TRUNC
+    bool nameless = false;                    // pending: made with O_TMPFILE, and linkat() has not given it a name
+    bool linking = false;                     // pending: linkat() does; a name that is taken is an error
+    bool dropped = false;                     // was pending, and removed: never to be committed
+    bool unlinked = false;                    // its last name was removed here, while it was open
+    bool held = false;                        // the shard was asked to keep it
+    u64 holdDue = 0;                          // when to ask it again
+    client::NewId newId;                      // pending
+    bool contentUsed = false;                 // pending: newId's content went into a commit that failed
+    std::vector<shard::Xattr> xattrs;         // pending
+    std::vector<std::shared_ptr<Node>> above; // pending: the directories of its path, kept for new_home.h
     bool exclusive = false;           // made here with O_EXCL and open since: what fchmod and others say goes with the content
-    shard::SetAttr deferred;          // exclusive: that, until it is committed
+    shard::SetAttr deferred;          // exclusive: that, until it is committed; any file: the ctime of its commit
     std::shared_ptr<Content> content; // regular files that are open, or not committed yet
     Error failed;                     // the last commit's; told by close and fsync
     bool told = false;                // somebody heard of it
@@ -85,6 +87,9 @@ struct Node {
 
     bool directory() const { return id.isDirectory(); }
     bool anyDeferred() const { return deferred.mode || deferred.uid || deferred.gid || deferred.atime || deferred.mtime; }
+    // It has a name, bytes or attributes that the servers are to get.
+    bool uncommitted() const { return !dropped && !nameless && (pending || anyDeferred() || (content && content->dirty())); }
+    Wall ctime() const; // as programs here see it
     // What the servers say, under what they do not know yet.
     void heard(const Attributes& now);
     // Of a pending node. NoSpace: all of them together would be too long.
@@ -145,6 +150,8 @@ public:
     void removeName(const NodePtr& node); // it stays pending, without one
     std::vector<NodePtr> pendingIn(InodeId dir);
     bool anyPendingIn(InodeId dir);
+    // The directory and those above it, as far as they are known, without the root.
+    std::vector<NodePtr> upFrom(InodeId dir);
     // "dir/name" as far as it is known, for messages.
     std::string pathOf(const NodePtr& node) { return pathOf(node->dir, node->name); }
     std::string pathOf(InodeId dir, const std::string& name);

@@ -4,6 +4,7 @@
 #include "core/base/log.h"
 #include "core/data/geometry.h"
 #include "fuse/mount.h"
+#include "fuse/new_home.h"
 
 namespace skua::fuse {
 
@@ -13,6 +14,7 @@ constexpr u64 kFeed = 1u << 20;
 constexpr u64 kLetGoAt = 4u << 20;
 constexpr u64 kUnsentMost = 16u << 20; // of one file; then writing waits
 constexpr int kRenewals = 10;          // of a commit's ids: an hour passed each time, in which the shard heard nothing
+constexpr int kNewHomes = 100;         // of a new file, while other clients remove its directory again and again
 constexpr int kUnheard = 10;           // commits, one after the other, of which nobody heard what became
 } // namespace
 
@@ -140,11 +142,20 @@ Task<Result<>> Mount::makeDurable(NodePtr node) {
     co_return done;
 }
 
+// Other clients see the change only after the commit. With the time of the last write, an incremental backup that ran in between
+// would never copy it.
+void Mount::fixChangeTime(Node& node) {
+    if (!node.uncommitted() || node.deferred.ctime == node.ctime() || !givesTimes()) return;
+    node.deferred.ctime = std::max(now(), Wall{node.ctime().value + 1});
+}
+
 Task<Result<>> Mount::publishLocked(NodePtr node) {
-    if (node->dropped || node->nameless) co_return Ok{};
+    if (!node->uncommitted()) co_return Ok{};
     const std::shared_ptr<Content> content = node->content;
-    const bool dirty = content && content->dirty();
-    if (!node->pending && !dirty && !node->anyDeferred()) co_return Ok{};
+    const Wall shown = node->ctime();
+    if (node->deferred.ctime == Wall{}) fixChangeTime(*node);
+    else node->deferred.ctime = shown;
+    const bool was_pending = node->pending;
     const shard::Amount growth{growthOf(*node), node->pending};
     Result<> done = Ok{};
     for (int attempt = 0;; attempt++) {
@@ -161,11 +172,14 @@ Task<Result<>> Mount::publishLocked(NodePtr node) {
         if (content) content->resetStream();
         node->contentUsed = true;
     }
+    node->deferred.ctime = {};
     changedHere(node);
+    if (node->ctime() != shown) caches.forgetAttributes(*node);
     if (done) {
-        client.metadata.quotas().used(client.metadata.lastPolicyOf(node->dir).quota_root, growth);
+        if (node->attributes.nlink > 0) client.metadata.quotas().used(client.metadata.lastPolicyOf(node->dir).quota_root, growth);
         node->failed = Error();
         if (content) giveBack(*content);
+        if (was_pending) co_await directoryHolds.settle(node->dir);
         co_return done;
     }
     if (content) content->resetStream();
@@ -195,6 +209,7 @@ Task<Result<>> Mount::publishNames(InodeId dir) {
 // Our name becomes everybody's.
 Task<Result<>> Mount::commitFresh(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
+    Result<> under_its_name = Ok{};
     for (int attempt = 0;; attempt++) {
         CO_TRY_OK(co_await prepareStream(node));
         const std::shared_ptr<Stream> stream = content->stream();
@@ -204,10 +219,7 @@ Task<Result<>> Mount::commitFresh(NodePtr node) {
         }
         if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
         auto finished = co_await stream->finish(content->size());
-        if (finished.code() == Code::Expired && attempt < kRenewals) {
-            renewIds(node, node->dir.shard());
-            continue;
-        }
+        if (beginAnew(node, finished.code(), attempt)) continue;
         CO_TRY(shard::NewContent made, std::move(finished));
         shard::CommitFile request;
         request.dir = node->dir;
@@ -220,6 +232,8 @@ Task<Result<>> Mount::commitFresh(NodePtr node) {
         request.gid = node->attributes.gid;
         request.atime = node->attributes.atime;
         request.mtime = content->mtime().value_or(node->attributes.mtime);
+        request.ctime = node->deferred.ctime;
+        if (request.ctime != Wall{}) request.birth = node->attributes.birth;
         const client::Sent sent = content->sentAsHere(made.content, {});
         request.content = std::move(made);
         request.xattrs = node->xattrs;
@@ -228,18 +242,30 @@ Task<Result<>> Mount::commitFresh(NodePtr node) {
         if (reply) {
             committed(node, reply->attributes);
             nodes.removePending(node);
-            newIn(node->dir, reply->attributes.birth);
-            co_return Ok{};
+            newIn(node->dir, reply->timeOfDirectory());
+            if (!under_its_name) directoryHolds.left(node->dir);
+            co_return under_its_name;
         }
-        if (reply.code() == Code::Expired && attempt < kRenewals) {
-            renewIds(node, node->dir.shard());
+        if (beginAnew(node, reply.code(), attempt)) continue;
+        if (reply.code() == Code::NotFound && !node->linking && attempt < kNewHomes) {
+            CO_TRY_OK(co_await moveToNewHome(node));
             continue;
         }
         if (reply.code() != Code::Exists || node->linking) co_return reply.error();
         // Somebody else made the name meanwhile: our bytes go over theirs. (Or we did, and did not hear of it.)
         const InodeId there = reply.error().inode;
-        if (there.isDirectory()) co_return Error(Code::IsDirectory, nodes.pathOf(node));
-        if (!there.isFile()) co_return reply.error();
+        if (!there.isFile()) { // close() fails, but a shell does not notice that, so the bytes are kept
+            if (!under_its_name) co_return under_its_name;
+            nodes.removeName(node);
+            nodes.unhint(node);
+            node->name = recoveredName(node->name, node->id);
+            nodes.addPending(node);
+            content->resetStream();
+            node->contentUsed = true;
+            under_its_name = Error(there.isDirectory() ? Code::IsDirectory : Code::Exists,
+                                   "another client has taken the name; the file is stored as " + node->name);
+            continue;
+        }
         nodes.removePending(node);
         nodes.changeId(node, there);
         node->truncating = node->truncating && content->dirty();
@@ -269,6 +295,7 @@ void addDeferred(Node& node, Commit& request) {
     request.uid = d.uid;
     request.gid = d.gid;
     request.atime = d.atime;
+    request.ctime = d.ctime;
 }
 } // namespace
 
@@ -319,6 +346,7 @@ Task<Result<>> Mount::commitExisting(NodePtr node) {
     if (!all) {
         CO_TRY_OK(co_await content->restore());
         client::Edit edit = content->edit(policy);
+        edit.ctime = node->deferred.ctime;
         auto edited = co_await client::editFile(client, std::move(edit), &sent);
         if ((edited.code() == Code::OutcomeUnknown && sent.generation.value != 0) || (!edited && sent.begun))
             content->unheard(sent);
@@ -381,10 +409,7 @@ Task<Result<>> Mount::commitWhole(NodePtr node, Policy policy, bool unconditiona
         shard::SetContent request;
         if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
         auto finished = co_await stream->finish(content->size());
-        if (finished.code() == Code::Expired && attempt < kRenewals) {
-            renewIds(node, node->id.shard());
-            continue;
-        }
+        if (beginAnew(node, finished.code(), attempt)) continue;
         CO_TRY(request.content, std::move(finished));
         request.inode = node->id;
         request.reservation = stream->id().reservation();
@@ -404,9 +429,35 @@ Task<Result<>> Mount::commitWhole(NodePtr node, Policy policy, bool unconditiona
             committed(node, *now);
             co_return Ok{};
         }
-        if (now.code() != Code::Expired || attempt == kRenewals) co_return now.error();
-        renewIds(node, node->id.shard());
+        if (!beginAnew(node, now.code(), attempt)) co_return now.error();
     }
+}
+
+// True: the refusal concerns only the blocks that were sent, and the next attempt sends the bytes again.
+bool Mount::beginAnew(const NodePtr& node, Code refusal, int attempt) {
+    if (attempt >= kRenewals || !node->content->stream()) return false;
+    if (refusal == Code::Expired) {
+        renewIds(node, node->content->stream()->id().from->shard);
+    } else if (refusal == Code::Stale) { // their disks are lost (client/mend.h), but the bytes may still be in memory
+        node->content->resetStream();
+        node->contentUsed = true;
+    }
+    return refusal == Code::Expired || refusal == Code::Stale;
+}
+
+// Another client has removed the directory of a new file.
+Task<Result<>> Mount::moveToNewHome(NodePtr node) {
+    const std::string before = nodes.pathOf(node);
+    CO_TRY(const Name home, co_await newHomeOf(*this, node));
+    nodes.removeName(node);
+    nodes.unhint(node);
+    directoryHolds.left(node->dir);
+    node->dir = home.dir;
+    if (!nodes.pending(node->dir, node->name)) nodes.addPending(node);
+    node->content->resetStream();
+    node->contentUsed = true;
+    log::warn("another client removed the directory of a new file path={} stored_in={}", before, home.name);
+    co_return Ok{};
 }
 
 // The reservation has ended, since this machine slept or was cut off: what was sent under it is read back and sent anew.

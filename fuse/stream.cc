@@ -48,7 +48,10 @@ public:
             one.read_key = key_;
             const u64 n = std::min(length, span.end() - offset);
             auto reader = std::make_unique<client::FileReader>(client_, std::move(one));
-            CO_TRY(auto some, co_await reader->pieces(offset, n));
+            const std::vector<BlockRef> blocks = span.blocks;
+            auto got = co_await reader->pieces(offset, n);
+            if (!got && span.blocks != blocks) continue; // it has moved meanwhile
+            CO_TRY(auto some, std::move(got));
             for (Buffer& b : some) out.push_back(std::move(b));
             offset += n;
             length -= n;
@@ -148,9 +151,14 @@ Task<> Stream::feed() {
         co_await breath;
     }
     while (!stopping_) {
+        if (toCheck_) co_await moveNext();
+        if (stopping_) break;
         const u64 index = sent_ / span_, border = (index + 1) * span_;
         const u64 until = overlay_.contiguous(sent_, std::min(border, sent_ + kFeed));
-        if (until - sent_ < kFeed && until != border) break;
+        if (until - sent_ < kFeed && until != border) {
+            if (toCheck_) continue;
+            break;
+        }
         if (parts_.size() <= index) {
             auto opened = co_await queue_.open(index * span_, 0);
             if (!opened) break; // finish() writes what failed once more, and says so if it fails again
@@ -176,6 +184,65 @@ Task<> Stream::feed() {
     }
     if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that their old place can be let go of
     feeding_ = false;
+    progress_.pulse();
+    co_return Ok{};
+}
+
+bool Stream::checkDisks() {
+    if (stopping_ || parts_.empty()) return false;
+    if (!toCheck_) toCheck_ = 0;
+    return !feeding_;
+}
+
+// Only if the new span can have all its blocks.
+bool Stream::shouldMove(const SpanRecord& span) {
+    const bool leaving = std::ranges::any_of(span.blocks, [&](const BlockRef& block) {
+        if (block.service.value == 0) return false;
+        const client::Service* disk = client_.cluster.service(block.service);
+        return client_.services.lost(block.service) || (disk && disk->state == registry::DiskState::kDraining);
+    });
+    return leaving &&
+           client_.services.shortage(geometry::blockLength(span.geometry, span.length)).with_room >= span.geometry.blocks();
+}
+
+// Below level 6, this would end the whole content, so the blocks are given back only after the commit.
+Task<> Stream::abandon(SpanRecord span) {
+    if (id_.written) id_.written->spare = true;
+    if (!client_.metadata.spread().hasLevel(shard::CountUncommitted::kSince)) co_return Ok{};
+    shard::AbandonBlocks request;
+    request.reservation = id_.reservation();
+    request.content = content_;
+    for (const BlockRef& block : span.blocks)
+        if (block.service.value != 0 && !client_.cluster.wasRemoved(block.service)) request.blocks.push_back(block);
+    (void)co_await client_.metadata.abandonBlocks(std::move(request));
+    co_return Ok{};
+}
+
+// Moves at most one span. What fails is tried again after the next checkDisks().
+Task<> Stream::moveNext() {
+    if (!queue_.busy()) (void)co_await queue_.drain(); // collects the receipts of a program that pauses
+    u64 index = *toCheck_;
+    while (index < parts_.size() && !(parts_[index].ready() && shouldMove(parts_[index].span->made->span))) index++;
+    toCheck_ = index + 1;
+    if (index >= parts_.size()) {
+        toCheck_.reset();
+        co_return Ok{};
+    }
+    const SpanRecord old = parts_[index].span->made->span;
+    std::vector<client::NewSpanPtr> copy;
+    (void)co_await queue_.write(*this, old.offset, old.end(), copy);
+    for (bool drained = false; !drained;) {
+        const auto done = co_await queue_.drain();
+        drained = done.has_value();
+    }
+    // A program that changes the bytes meanwhile voids the part.
+    const bool moved = !stopping_ && parts_[index].ready() && copy.size() == 1 && copy[0]->made;
+    if (moved) {
+        std::swap(parts_[index].span, copy[0]);
+        if (index < kept_) sentSource_->add(parts_[index].span->made->span);
+    }
+    for (const client::NewSpanPtr& spare : copy)
+        if (spare->made) co_await abandon(spare->made->span);
     progress_.pulse();
     co_return Ok{};
 }

@@ -34,6 +34,9 @@ public:
     bool feeding() const { return feeding_; }
     // For good: nobody wants what is not with the services yet. feed() ends soon.
     void stop();
+    // Makes feed() look for spans on disks that are draining or dead, and write them elsewhere: drain and repair see only
+    // committed blocks. True: feed() must be started for that.
+    bool checkDisks();
     // Bytes that feed() could send.
     u64 waiting() const;
     // Set (as a pulse) whenever feed() got on or ended.
@@ -70,6 +73,9 @@ private:
     Task<Result<client::Run>> runAt(u64 offset) override;
     Task<Result<std::vector<Buffer>>> read(u64 from, u64 to) override;
     Task<> fill(u64 index, u64 bytes);
+    Task<> moveNext();
+    bool shouldMove(const SpanRecord& span);
+    Task<> abandon(SpanRecord span);
     Task<> completeBegun(u64 size);
     Task<Result<>> stage(std::vector<shard::SpanWithProofs>& spans);
     bool anySent(u64 from, u64 to) const; // elsewhere than here, by an earlier stream
@@ -84,6 +90,7 @@ private:
     std::vector<Part> parts_;
     u64 sent_ = 0, kept_ = 0; // kept_: the first part that may still be in memory
     bool feeding_ = false, stopping_ = false, sequential_ = true, keyRefused_ = false, copies_ = false;
+    std::optional<u64> toCheck_; // the next part whose disks feed() looks at
     u32 staged_ = 0;
     std::shared_ptr<Sent> sentSource_;
     Event progress_;

@@ -130,8 +130,17 @@ Result<> checkProofs(const Reading& r, const std::vector<SpanWithProofs>& spans,
         if (!geometry::valid(s.span.geometry, s.span.length)) return badSpan(s.span, "no such geometry");
         if (s.span.blocks.size() != s.span.geometry.blocks()) return badSpan(s.span, "not as many blocks as its geometry has");
         const u32 length = geometry::blockLength(s.span.geometry, s.span.length);
-        for (std::size_t i = 0; i < s.proofs.size(); i++)
-            if (s.span.blocks[i].service.value != 0) TRY_OK(checkProof(r, s.span.blocks[i], length, s.proofs[i]));
+        u32 present = 0, lost = 0;
+        for (std::size_t i = 0; i < s.proofs.size(); i++) {
+            const BlockRef& block = s.span.blocks[i];
+            if (block.service.value == 0) continue;
+            TRY_OK(checkProof(r, block, length, s.proofs[i]));
+            present++;
+            lost += r.disks && r.disks->standing(block.service) == Standing::kLost;
+        }
+        if (lost > 0 && present - lost < s.span.geometry.data)
+            return Error(Code::Stale,
+                         "span at " + std::to_string(s.span.offset) + ": too many of its disks are dead; write it anew");
     }
     return Ok{};
 }

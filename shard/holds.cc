@@ -9,7 +9,8 @@ namespace holds {
 
 void put(Context& ctx, u64 id, ClientId client) {
     const HoldKey key{id, client};
-    const Age until{ctx.now.age.value + kHoldFor};
+    const bool directory = InodeId{id}.isDirectory() && ctx.now.level >= kDirectoryHoldsLevel;
+    const Age until{ctx.now.age.value + (directory ? kDirectoryHoldFor : kHoldFor)};
     if (auto old = Holds::get(ctx.rows, key)) expiry::unfile(ctx, Due::at(old->until), ExpiryKind::kHold, id, client.value);
     Holds::put(ctx.rows, key, {until});
     expiry::file(ctx, Due::at(until), ExpiryKind::kHold, id, client.value);
@@ -31,6 +32,15 @@ std::optional<Age> heldUntil(const store::Reader& rows, raft::Time now, u64 id) 
         return true;
     });
     return last;
+}
+
+bool heldByAnother(const Context& ctx, InodeId id) {
+    bool held = false;
+    Holds::scan(ctx.rows, HoldPrefix{id.value}, [&](const HoldKey& key, const HoldRow& row) {
+        held = row.until > ctx.now.age && key.client != ctx.client;
+        return !held;
+    });
+    return held;
 }
 
 } // namespace holds

@@ -1,4 +1,5 @@
-// Holds: somebody has this inode or content open, so it is not purged within 30 minutes of age.
+// Holds: somebody has this inode or content open, so it is not purged within 30 minutes of age. A mount holds a directory while
+// it writes a new file there; other clients cannot remove the directory meanwhile (fuse/directory_holds.h).
 #pragma once
 
 #include "shard/context.h"
@@ -11,5 +12,7 @@ void release(Context&, u64 id, ClientId);
 std::optional<Age> heldUntil(const store::Reader&, raft::Time now, u64 id);
 inline std::optional<Age> heldUntil(const Context& ctx, InodeId id) { return heldUntil(ctx.rows, ctx.now, id.value); }
 inline std::optional<Age> heldUntil(const Context& ctx, ContentId id) { return heldUntil(ctx.rows, ctx.now, id.value); }
+// By a client other than the sender of this request.
+bool heldByAnother(const Context&, InodeId);
 
 } // namespace skua::shard::holds

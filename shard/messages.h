@@ -6,6 +6,7 @@
 // of every type and content ids alike.
 #pragma once
 
+#include <algorithm>
 #include <optional>
 #include <variant>
 #include "core/base/message.h"
@@ -58,6 +59,14 @@ struct StageSpans {
         FIELDS(covered)
     };
 };
+// From this level on, a commit may bring its `ctime`, because programs can see the time before the commit is applied.
+inline constexpr u32 kGivenTimesLevel = 6;
+// The change time of an inode that had the time `had`. It is `now` if the client gave none, if the client's clock is wrong or its
+// commit is very late, or if another client has changed the inode since.
+inline Wall changeTime(Wall given, Wall had, Wall now) {
+    const bool plausible = given != Wall{} && std::max(given, now).value - std::min(given, now).value <= kMinute;
+    return plausible && given >= had ? given : now;
+}
 enum class CommitMode : u8 {
     kCreate = 0,  // the name is taken: Exists{inode}
     kReplace = 1, // the old target becomes a past entry (a directory there: IsDirectory)
@@ -75,11 +84,16 @@ struct CommitFile {
     Wall atime, mtime; // 0: the entry's own time
     NewContent content;
     std::vector<Xattr> xattrs;
-    FIELDS(dir, name, reservation, inode, commit_mode, mode, uid, gid, atime, mtime, content, xattrs)
+    Wall birth{}, ctime{}; // 0: the entry's own time; see changeTime()
+    FIELDS(dir, name, reservation, inode, commit_mode, mode, uid, gid, atime, mtime, content, xattrs, birth, ctime)
+    GROWN(6, 12)
     struct Reply {
         Attributes attributes;
         InodeId replaced;
-        FIELDS(attributes, replaced)
+        Wall named{}; // the directory's new mtime; 0: the file's birth
+        FIELDS(attributes, replaced, named)
+        GROWN(6, 2)
+        Wall timeOfDirectory() const { return named == Wall{} ? attributes.birth : named; }
     };
 };
 // A whole new content for an inode; the old one becomes a past content.
@@ -93,9 +107,10 @@ struct SetContent {
     Generation base_generation;
     std::optional<u32> mode{}, uid{}, gid{}; // set with it: what fchmod and fchown said while it was written
     std::optional<Wall> atime{};
-    Age locks{}; // the session under whose locks it was written (SetLock). LockLost: that has ended. 0: under none
-    FIELDS(inode, reservation, content, mtime, base, base_generation, mode, uid, gid, atime, locks)
-    GROWN(4, 10)
+    Age locks{};  // the session under whose locks it was written (SetLock). LockLost: that has ended. 0: under none
+    Wall ctime{}; // see changeTime()
+    FIELDS(inode, reservation, content, mtime, base, base_generation, mode, uid, gid, atime, locks, ctime)
+    GROWN(4, 10, 6, 11)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -129,9 +144,10 @@ struct EditContent {
     bool cuts = false;            // the spans and the size may cut through spans with data
     std::vector<Patch> patches{}; // in order, without overlap
     bool keeps_size = false;      // of patches: `size` is ignored, and later patches of other pages are no Conflict
+    Wall ctime{};                 // see changeTime()
     FIELDS(inode, reservation, content, base, size, inline_bytes, spans, mtime, mode, uid, gid, atime, locks, cuts, patches,
-           keeps_size)
-    GROWN(4, 12, 5, 13)
+           keeps_size, ctime)
+    GROWN(4, 12, 5, 13, 6, 16)
     struct Reply {
         Attributes attributes;
         u32 patched_pages = 0;  // after an edit with patches: of the whole content
@@ -171,7 +187,10 @@ struct SetAttr {
     std::optional<u32> uid, gid;
     std::optional<Wall> atime, mtime;
     bool atime_now = false, mtime_now = false;
-    FIELDS(inode, mode, uid, gid, atime, mtime, atime_now, mtime_now)
+    Wall ctime{};            // see changeTime()
+    bool by_reading = false; // a read has moved `atime`: nothing else changes, not even ctime
+    FIELDS(inode, mode, uid, gid, atime, mtime, atime_now, mtime_now, ctime, by_reading)
+    GROWN(6, 8)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -338,7 +357,10 @@ struct SetPolicy {
     FIELDS(dir, own, resolved)
     using Reply = Done;
 };
-// Open somewhere: not purged within 30 minutes of age.
+// From this level on, a hold on a directory means that the client is writing a new file there.
+inline constexpr u32 kDirectoryHoldsLevel = 6;
+inline constexpr u64 kDirectoryHoldFor = 30 * kSecond;
+// Open somewhere: not purged within 30 minutes of age. For other clients, a held directory is not empty for kDirectoryHoldFor.
 struct Hold {
     MESSAGE(82, Hold)
     std::vector<InodeId> inodes;
@@ -381,8 +403,8 @@ struct RetireService {
     using Reply = Done;
 };
 // Blocks that were written under the client's reservation and will never be committed become garbage. Those that were
-// committed stay; the others can never be: safe after a commit whose outcome is unknown, too. Nothing else of the content
-// may be committed under the reservation for the first time after this.
+// committed stay; the others can never be: safe after a commit whose outcome is unknown, too. Below level 6, nothing else of the
+// content may be committed under the reservation for the first time after this.
 struct AbandonBlocks {
     MESSAGE(87, AbandonBlocks)
     ReservationId reservation;
@@ -390,6 +412,18 @@ struct AbandonBlocks {
     std::vector<BlockRef> blocks; // at most 4096
     FIELDS(reservation, content, blocks)
     using Reply = Done;
+};
+// How many of these blocks a writer may still commit: their reservation lives, and they were neither used nor abandoned.
+// NotSupported: the shard has not reached level 6.
+struct CountUncommitted {
+    MESSAGE(36, CountUncommitted)
+    SINCE(6)
+    std::vector<BlockId> blocks; // of contents of this shard, at most 4096
+    FIELDS(blocks)
+    struct Reply {
+        u32 blocks = 0;
+        FIELDS(blocks)
+    };
 };
 
 // --- watches and leases ----------------------------------------------------------------------------------
@@ -546,7 +580,8 @@ using Request =
                  LinkHere, MakeDirHere, RemoveDirHere, Undelete, RestoreContent, PurgeNow, SetPolicy, Hold, ReplaceBlock,
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
-                 ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices>;
+                 ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices,
+                 CountUncommitted>;
 
 // Format's config.
 struct ShardConfig {

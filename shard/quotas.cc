@@ -16,6 +16,18 @@ Amount amountOf(const Inode& row) {
     return named ? Amount{row.stored, 1} : Amount{};
 }
 
+// A removed file that is still open has left the usage. To grow, it must fit beside the usage with all its bytes.
+u64 bytesOfGrownRemovedFile(const store::Reader& before, const store::Transaction& after) {
+    for (const store::RowView& row : after.writes()) {
+        const std::string_view key = row.key.substr(after.prefix().size());
+        InodeKey at;
+        if (!key.starts_with(Inodes::kTable) || !wire::decodeKey(key.substr(1), at) || !at.inode.isFile()) continue;
+        const auto was = Inodes::get(before, at), is = Inodes::get(after, at);
+        if (was && is && is->nlink <= 0 && is->stored > was->stored) return is->stored;
+    }
+    return 0;
+}
+
 QuotaRow usageIn(const store::Reader& rows, InodeId root, ShardId shard) {
     return QuotaRows::get(rows, {root, shard}).value_or(QuotaRow{});
 }
@@ -78,10 +90,11 @@ void QuotaReports::wrote(const store::Transaction& rows, ShardId here) {
     }
 }
 
-Result<> QuotaReports::admit(const Reading& before, const store::Reader& after, InodeId root) {
+Result<> QuotaReports::admit(const Reading& before, const store::Transaction& after, InodeId root) {
     const ShardId here = before.config.shard;
     const Amount had = usageIn(before.rows, root, here).used, has = usageIn(after, root, here).used;
-    const Amount more{has.bytes - std::min(has.bytes, had.bytes), has.inodes - std::min(has.inodes, had.inodes)};
+    Amount more{has.bytes - std::min(has.bytes, had.bytes), has.inodes - std::min(has.inodes, had.inodes)};
+    more.bytes += bytesOfGrownRemovedFile(before.rows, after);
     if (more == Amount{}) return Ok{};
     if (root.shard() == here) return checkQuota(quotas::sum(before.rows, root, std::nullopt), more);
     if (const Remote& remote = remote_[root]; remote.others) {

@@ -30,7 +30,7 @@ public:
     bool inUse() const { return inUse_; }
     bool busy() const { return !due_.empty(); }
     // `after` has the rows as a request would leave them. Busy: the root's shard is asked first.
-    Result<> admit(const Reading& before, const store::Reader& after, InodeId root);
+    Result<> admit(const Reading& before, const store::Transaction& after, InodeId root);
     void report(const store::Reader&, ShardId here, Age now, raft::Leader&, u64& last_token);
     void heard(u64 token, const Result<std::string>& reply, Age now);
 

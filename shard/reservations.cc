@@ -142,7 +142,10 @@ std::vector<BlockRef> useTheRest(Context& ctx, ReservationId id, ContentId conte
         at->second |= bit;
         rest.push_back(b);
     }
-    putUsed(ctx, id, content, words);
+    // From level 6 on, the content can still be committed with other blocks: a writer abandons the spans that it has moved.
+    if (ctx.now.level < CountUncommitted::kSince) putUsed(ctx, id, content, words);
+    else
+        for (const auto& [word, bits] : words) Used::put(ctx.rows, {id, content, word}, {bits});
     return rest;
 }
 

@@ -134,8 +134,8 @@ bool Shard::clientsMayAsk(std::string_view body) const {
     }
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
-                        Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast, AskHolders, HolderAnswers, PeekNotices>(
-               body) ||
+                        Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast, AskHolders, HolderAnswers, PeekNotices,
+                        CountUncommitted>(body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
                         RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases,

@@ -4,6 +4,7 @@
 #include "client/cli/all.h"
 #include "client/cli/cluster_disks.h"
 #include "client/cli/repairs.h"
+#include "client/cli/uncommitted.h"
 #include "core/data/geometry.h"
 
 namespace skua::cli {
@@ -94,6 +95,9 @@ Task<Result<>> remove(Client& client, std::string text) {
                 Code::NotPermitted,
                 fmt::format("{} is in use: `skua admin drain {}` first, and wait until it is empty", disk.text, text));
     }
+    // Writers come first: what they commit meanwhile shows up in the shards' answers below.
+    for (const NamedDisk& disk : disks)
+        if (disk.row.state == DiskState::kDraining) { CO_TRY_OK(co_await checkNoUncommittedBlocks(client, disk.row.id)); }
     const RepairReport repairs = co_await askRepairs(client, std::move(ids));
     if (!repairs.known)
         co_return Error(Code::Unavailable,

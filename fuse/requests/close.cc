@@ -76,6 +76,8 @@ Task<> flush(Mount& mount, Request request, NodePtr node, bool commit, bool writ
     const u64 bytes = node->content->overlay().bytes();
     if (mount.options.async_close && bytes <= Closes::kMostBytes) {
         const Closes::Turn close = co_await mount.closes.begin(mount.clock, bytes);
+        mount.fixChangeTime(*node);
+        mount.caches.forgetAttributes(*node);
         mount.start(publishLater(mount, node, close));
         answer(request, node, Ok{});
         co_return Ok{};
@@ -161,6 +163,7 @@ void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     const bool drop = mount.options.drop_on_kill && node->pending && node->handles == 1 && callers::killed(handle->opener);
     const u64 number = handle->number;
     const pid_t opener = handle->opener;
+    mount.accessTimes.closed(node, fi->flags);
     node->direct -= handle->direct;
     node->editors -= handle->edits();
     delete handle;

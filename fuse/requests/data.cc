@@ -183,7 +183,7 @@ void onRead(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_inf
     const FileHandle& handle = handleOf(fi);
     Request request(mount, req);
     const LockUser user{handle.number, request.pid()};
-    mount.start(read(mount, std::move(request), handle.node, static_cast<u64>(offset), size, handle.flags, user,
+    mount.start(read(mount, std::move(request), handle.node, static_cast<u64>(offset), size, fi->flags, user,
                      handle.uncached || handle.direct));
 }
 

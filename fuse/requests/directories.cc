@@ -109,7 +109,7 @@ Task<> readdir(Mount& mount, Request request, DirHandle& handle, u64 offset, std
         InodeId parent = handle.node->id;
         if (parent != kRoot) parent = handle.node->dir.none() ? kRoot : handle.node->dir;
         begin(mount, handle, parent);
-        mount.accessTimes.read(handle.node);
+        mount.accessTimes.probablyRead(handle.node);
     }
     std::string out;
     out.reserve(size);
@@ -180,6 +180,7 @@ void onReaddirplus(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_f
 }
 void onReleasedir(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
+    mount.accessTimes.closed(handleOf(fi).node, fi->flags);
     mount.start(release(Request(mount, req), &handleOf(fi), mount));
 }
 void onFsyncdir(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) {

@@ -42,7 +42,16 @@ Task<Result<NodePtr>> makeAtServers(Mount& mount, NodePtr dir, Wanted wanted, Ca
 
 Task<> makeName(Mount& mount, Request request, u64 parent, Wanted wanted) {
     const NodePtr dir = mount.nodes.of(parent);
-    const auto made = co_await makeAtServers(mount, dir, std::move(wanted), request.caller());
+    // The kernel does not repeat bind() after ESTALE.
+    const bool repeatable = !S_ISSOCK(wanted.mode);
+    Result<> in_place = Ok{};
+    if (repeatable) in_place = co_await mount.directoryChecks.before(dir, request.pid(), wanted.name);
+    if (!in_place) {
+        request.fail(in_place.error());
+        co_return Ok{};
+    }
+    auto made = co_await makeAtServers(mount, dir, wanted, request.caller());
+    if (!made && repeatable) made = co_await mount.directoryChecks.explain(dir, request.pid(), wanted.name, made.error());
     if (!made) request.fail(made.error());
     else if (!request.entry(mount.entryOf(**made))) mount.untake(*made);
     co_return Ok{};
@@ -55,6 +64,13 @@ Task<> link(Mount& mount, Request request, NodePtr node, u64 parent, std::string
         co_return Ok{};
     }
     const NodePtr dir = mount.nodes.of(parent);
+    const auto in_place = co_await mount.directoryChecks.before(dir, request.pid(), name);
+    if (!in_place) {
+        // The kernel repeats the request only once, so this refusal must also stand for the file's own names.
+        if (in_place.code() == Code::Stale) mount.linkRepeats.refused(request.pid(), name);
+        request.fail(in_place.error());
+        co_return Ok{};
+    }
     if (mount.nodes.pending(dir->id, name)) {
         request.fail(EEXIST);
         co_return Ok{};
@@ -89,7 +105,8 @@ Task<> link(Mount& mount, Request request, NodePtr node, u64 parent, std::string
     }
     auto made = co_await mount.client.metadata.link(node->id, dir->id, name);
     if (!made) {
-        request.fail(made.error());
+        const Error why = co_await mount.directoryChecks.explain(dir, request.pid(), name, made.error());
+        request.fail(why);
         co_return Ok{};
     }
     node->heard(*made);

@@ -60,6 +60,11 @@ void dropHandle(FileHandle* handle) {
 Task<> create(Mount& mount, Request request, u64 parent, std::string name, u32 mode, fuse_file_info fi) {
     const NodePtr dir = mount.nodes.of(parent);
     (void)mount.repeats.take(request.pid()); // what was refused has ended in a new file
+    const auto in_place = co_await mount.directoryChecks.before(dir, request.pid(), name);
+    if (!in_place) {
+        request.fail(in_place.error());
+        co_return Ok{};
+    }
     auto is = co_await inherit(mount, dir, request.caller(), mode);
     const auto room = co_await checkRoomForAFile(mount, dir);
     if (!room) is = room.error();
@@ -81,7 +86,8 @@ Task<> create(Mount& mount, Request request, u64 parent, std::string name, u32 m
         ours_alone = true;
     }
     if (!made) {
-        request.fail(made.error());
+        const Error why = co_await mount.directoryChecks.explain(dir, request.pid(), name, made.error());
+        request.fail(why);
         co_return Ok{};
     }
     const NodePtr node = *made;

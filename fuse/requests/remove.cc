@@ -14,6 +14,7 @@ Task<> unlink(Mount& mount, Request request, u64 parent, std::string name) {
         Locked locked(ours);
         if (ours->pending) mount.drop(ours);
         if (ours->dropped) { // else it was committed while we waited
+            co_await mount.directoryHolds.settle(dir->id);
             request.ok();
             co_return Ok{};
         }
@@ -57,6 +58,7 @@ Task<> rmdir(Mount& mount, Request request, u64 parent, std::string name) {
         request.fail(ENOTEMPTY);
         co_return Ok{};
     }
+    if (victim) co_await mount.directoryHolds.settle(victim->id);
     client::Leases& leases = mount.client.metadata.leases();
     if (victim && !leases.holds(dir->id)) leases.letGo(victim->id); // faster than a recall
     const Remover remover = removerOf(mount.client, request.pid());

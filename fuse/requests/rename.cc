@@ -44,6 +44,7 @@ Task<Result<>> move(Mount& mount, Names n) {
     const NodePtr replaced = known && !known->pending ? known : nullptr;
     if (replaced && replaced->directory() && !flags.exchange && mount.nodes.anyPendingIn(replaced->id))
         co_return Error(Code::NotEmpty, n.to);
+    if (replaced && replaced->directory()) co_await mount.directoryHolds.settle(replaced->id);
     flags.hold = replaced && replaced->handles > 0;
     InodeId expected = moved ? moved->id : InodeId{};
     auto done = co_await metadata.rename(n.from_dir->id, n.from, n.to_dir->id, n.to, expected, flags);
@@ -82,12 +83,15 @@ Task<Result<>> moveLeavingWhiteout(Mount& mount, Names names) {
 }
 
 Task<> rename(Mount& mount, Request request, Names names) {
-    auto done = co_await mount.closes.earlierSucceeded();
+    auto done = co_await mount.directoryChecks.before(names.to_dir, request.pid(), names.to);
+    if (done) done = co_await mount.closes.earlierSucceeded();
+    const bool checked = done.has_value();
     if (done && (names.flags & RENAME_WHITEOUT)) {
-        done = co_await moveLeavingWhiteout(mount, std::move(names));
+        done = co_await moveLeavingWhiteout(mount, names);
     } else if (done) {
-        done = co_await move(mount, std::move(names));
+        done = co_await move(mount, names);
     }
+    if (checked && !done) done = co_await mount.directoryChecks.explain(names.to_dir, request.pid(), names.to, done.error());
     if (done) request.ok();
     else request.fail(done.error());
     co_return Ok{};

@@ -1,5 +1,6 @@
 // A closed directory is removed, or about to be: nothing can be made in it, and its own past entry pins it.
 #include "core/base/probe.h"
+#include "shard/holds.h"
 #include "shard/inodes.h"
 #include "shard/ops/apply.h"
 #include "shard/policy.h"
@@ -13,6 +14,8 @@ Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
     if (!row.directory) return Error(Code::NotDirectory, show(op.dir));
     if (row.directory->closed) return Done{}; // this transaction's: it holds the only name
     if (row.directory->entries != 0) return Code::NotEmpty;
+    if (ctx.now.level >= kDirectoryHoldsLevel && holds::heldByAnother(ctx, op.dir))
+        return Error(Code::NotEmpty, "a program on a mount is writing a new file in this directory");
     bool locked = false;
     Entries::scan(ctx.rows, DirPrefix{op.dir}, [&](const EntryKey&, const Entry&) { return !(locked = true); });
     if (locked) PROBE("an empty directory has a locked name");

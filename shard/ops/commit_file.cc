@@ -23,6 +23,8 @@ Result<CommitFile::Reply> apply(Context& ctx, const CommitFile& op) {
     TRY_OK(contents::make(ctx, op.reservation, op.content, inode));
     if (op.atime != Wall{}) inode.atime = op.atime;
     if (op.mtime != Wall{}) inode.mtime = op.mtime;
+    inode.ctime = changeTime(op.ctime, {}, ctx.stamp());
+    inode.birth = op.birth == Wall{} ? inode.ctime : std::min(op.birth, inode.ctime);
     inode.xattrs = op.xattrs;
     std::sort(inode.xattrs.begin(), inode.xattrs.end(), [](const Xattr& a, const Xattr& b) { return a.name < b.name; });
     auto same = [](const Xattr& a, const Xattr& b) { return a.name == b.name; };
@@ -39,6 +41,7 @@ Result<CommitFile::Reply> apply(Context& ctx, const CommitFile& op) {
         return Error(Code::Invalid, "no such mode of committing");
     }
     reply.attributes = inodes::attributesOf(op.inode, inode);
+    if (inode.birth != ctx.stamp()) reply.named = ctx.stamp();
     return reply;
 }
 
