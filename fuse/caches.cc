@@ -124,7 +124,14 @@ Task<> Caches::dropOldPages(NodePtr node) {
     const u64 changed = node->changed;
     const auto heard = co_await mount_.refreshNow(node);
     if (heard && node->changed != changed) node->followAgain = true; // the answer was ignored
-    (void)co_await showAnew(node, node->attributes);
+    // Dropping pages makes the kernel ignore a new size that a read() is just asking for. If the file is only read, that is left
+    // out while the size keeps changing, and if the kernel asks by itself: then it drops the pages, too.
+    const bool yields = node->editors == 0 && node->resized;
+    if (yields && node->sizeToldAt == 0) {
+        Sleep quiet(mount_.clock, kBetweenFollows);
+        co_await quiet;
+    }
+    if (!yields || (node->sizeToldAt == 0 && !node->followAgain)) (void)co_await showAnew(node, node->attributes);
     node->following.reset();
     round->set();
     Sleep nap(mount_.clock, kBetweenFollows);
