@@ -170,7 +170,7 @@ Picture Editor::compose(u64 base_size) {
         appended_.push_back({end, b});
         end += b.size();
     }
-    Picture picture(edit_.size.value_or(end), kept);
+    Picture picture(edit_.size.value_or(std::max(end, edit_.least_size)), kept);
     for (std::size_t i = 0; i < edit_.holes.size() && i < edit_.hole_lengths.size(); i++)
         picture.zero(edit_.holes[i].offset, edit_.holes[i].offset + std::min(edit_.hole_lengths[i], kMaxFileSize));
     for (const auto* list : {&edit_.pieces, &appended_})

@@ -27,6 +27,7 @@ struct Edit {
     std::vector<u64> hole_lengths; // one per hole
     std::vector<Buffer> append;    // go behind the end found at each try
     std::optional<u64> size;       // exactly this afterwards; none: as far as base and pieces reach
+    u64 least_size = 0;            // without `size`: the file grows to this, and a longer one keeps its size
     std::optional<Wall> mtime;
     Wall ctime;    // 0: the time of the commit
     Policy policy; // resolved, of the file's directory; empty: the cluster's default

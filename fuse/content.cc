@@ -60,7 +60,7 @@ bool Content::heard(const Attributes& now) {
     committed_ = now;
     kept_ = std::min(now.size, cut_.value_or(now.size));
     const auto last = overlay_.extents().rbegin();
-    if (!sized_) size_ = std::max(kept_, overlay_.empty() ? 0 : last->first + last->second.length);
+    if (!sized_) size_ = std::max({kept_, leastSize_, overlay_.empty() ? 0 : last->first + last->second.length});
     base_.reset();
     return true;
 }
@@ -206,7 +206,7 @@ Result<> Content::write(u64 offset, std::span<const u8> bytes, bool append, Wall
     if (offset > kMaxFileSize || bytes.size() > kMaxFileSize - offset)
         return Error(Code::TooLarge, "a file has at most 2^60 bytes");
     const u64 end = offset + bytes.size();
-    if (append && offset == size_ && !sized_) {
+    if (append && offset == size_ && !sized_ && leastSize_ == 0) {
         if (!appendFrom_ && !whole_) appendFrom_ = offset; // a fresh one may turn out to be laid over another
     } else if (appendFrom_ && end > *appendFrom_) {
         appendFrom_.reset(); // the tail has a place of its own now
@@ -236,7 +236,14 @@ void Content::truncate(u64 size, Wall now) {
         cut_ = std::min(cut_.value_or(size), size);
     }
     size_ = size;
+    leastSize_ = 0;
     sized_ = !whole_ && !fresh_;
+}
+
+void Content::grow(u64 size, Wall now) {
+    changed(now);
+    appendFrom_.reset();
+    size_ = leastSize_ = size;
 }
 
 void Content::zero(u64 offset, u64 length, Wall now) {
@@ -245,7 +252,7 @@ void Content::zero(u64 offset, u64 length, Wall now) {
     changed(now);
     if (stream_) stream_->touched(offset, offset + length);
     if (appendFrom_ && offset + length > *appendFrom_) appendFrom_.reset();
-    if (offset + length == size_ && !fresh_ && !whole_) sized_ = true; // zeros alone do not say how far it reaches
+    if (offset + length == size_) leastSize_ = size_; // zeros alone do not say how far it reaches
     overlay_.zero(offset, length);
 }
 
@@ -253,6 +260,7 @@ void Content::discard() {
     resetStream();
     overlay_.clear();
     dirty_ = sized_ = whole_ = reserved_ = false;
+    leastSize_ = 0;
     cut_.reset();
     appendFrom_.reset();
     forgetUnheard();
@@ -314,6 +322,7 @@ client::Edit Content::edit(Policy policy) const {
     if (cut_ && !whole_) edit.cut = cut_;
     if (whole_) edit.cut = 0;
     if (sized_ || whole_) edit.size = size_;
+    edit.least_size = leastSize_;
     for (const auto& [offset, e] : overlay_.extents()) {
         if (e.zero()) {
             edit.holes.push_back({offset, Buffer()});

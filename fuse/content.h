@@ -54,6 +54,8 @@ public:
     // --- changing: with the node's lock, the base known (or not needed) ------------------------------------
     Result<> write(u64 offset, std::span<const u8> bytes, bool append, Wall now);
     void truncate(u64 size, Wall now);
+    // Makes the file longer. Unlike truncate(), it cuts off nothing that another client adds before the commit.
+    void grow(u64 size, Wall now);
     void zero(u64 offset, u64 length, Wall now);
     void usesReservedSpace() { reserved_ = true; } // until the next commit
     bool inReservedSpace() const { return reserved_; }
@@ -113,6 +115,7 @@ private:
     std::shared_ptr<client::FileReader> base_;
     Attributes committed_;
     bool known_ = false; // committed_ is
+    u64 leastSize_ = 0;  // to which it has grown without bytes
     bool fresh_, whole_ = false, dirty_ = false, sized_ = false, reserved_ = false;
     u64 size_ = 0, kept_ = 0; // bytes of the base that still count
     u64 commits_ = 0;

@@ -154,7 +154,7 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
     }
     if (punches) mount.allowance.release(*node, offset, end);
     if (mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) node->content->zero(offset, length, mount.now());
-    if (!(mode & FALLOC_FL_KEEP_SIZE) && end > node->content->size()) node->content->truncate(end, mount.now());
+    if (!(mode & FALLOC_FL_KEEP_SIZE) && end > node->content->size()) node->content->grow(end, mount.now());
     mount.changedHere(node);
     request.ok();
     co_return Ok{};

@@ -328,6 +328,25 @@ def copies_by_the_kernel_have_what_another_mount_has_synced():
 
 
 @promise
+def a_reader_that_sees_a_new_size_can_read_the_new_bytes():
+    def append(path):
+        with opened(path, os.O_WRONLY | os.O_APPEND) as fd:
+            for _ in range(100):
+                os.write(fd, b"x" * 512)
+                os.fsync(fd)
+
+    for a, b in both_ways("growing", b"x" * 512):
+        writer = threading.Thread(target=append, args=(a,))
+        with opened(b, os.O_RDONLY) as fd:
+            writer.start()
+            try:
+                while writer.is_alive():
+                    assert os.pread(fd, 512, os.fstat(fd).st_size - 512) == b"x" * 512
+            finally:
+                writer.join()
+
+
+@promise
 def fallocate_does_not_cut_what_another_mount_has_added():
     for a, b in both_ways("allocated"):
         with opened(a) as mine, opened(b, os.O_WRONLY) as theirs:
@@ -337,6 +356,17 @@ def fallocate_does_not_cut_what_another_mount_has_added():
             with opened(os.path.dirname(b) + "/barrier", os.O_RDWR | os.O_CREAT) as other:
                 fcntl.flock(other, EX)   # brings the notice
             os.posix_fallocate(theirs, 0, 8192)
+            os.fsync(theirs)
+        assert cluster.skua("cat", "/" + os.path.basename(a)).stdout[MIB:] == b"end"
+
+
+@promise
+def an_uncommitted_fallocate_does_not_cut_what_another_mount_adds_later():
+    for a, b in both_ways("extended"):
+        with opened(a) as mine, opened(b, os.O_WRONLY) as theirs:
+            os.posix_fallocate(theirs, 0, 8192)
+            os.pwrite(mine, b"end", MIB)
+            os.fsync(mine)
             os.fsync(theirs)
         assert cluster.skua("cat", "/" + os.path.basename(a)).stdout[MIB:] == b"end"
 
