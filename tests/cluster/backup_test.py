@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
 """The metadata comes back from a backup that was made while clients worked; the disks keep their blocks."""
-import glob, json, os, shutil, subprocess, sys, threading, time
+import glob, json, os, subprocess, sys, threading, time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from harness import Cluster, main, promise, wait_for
-
-METADATA = ("registry", "cdc", "shard")
+from lost_metadata import lose_all_metadata, metadata_servers
 
 
 class Load:
@@ -37,16 +36,6 @@ class Load:
         self.stop = True
         for t in self.threads:
             t.join()
-
-
-def metadata_servers(c):
-    return [f"{kind}-{i}" for kind in METADATA for i in range(c.replicas)]
-
-
-def lose_all_metadata(c):
-    c.cluster("down")
-    for name in metadata_servers(c):
-        shutil.rmtree(os.path.join(c.dir, name))
 
 
 def used(c):

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """A restore needs only the backup, the cluster's key and the disks, and finds blocks wherever they have moved."""
-import glob, os, signal, subprocess, sys
+import glob, os, re, signal, subprocess, sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from backup_test import lose_all_metadata, metadata_servers
 from harness import Cluster, main, promise, wait_for
+from lost_metadata import lose_all_metadata, metadata_servers
 from stored.manifest import manifest
 from stored.opened import STORED, unpack_stored
 
@@ -18,13 +18,17 @@ def misses_nothing(c):
     return now.get("space") and now["space"]["endangered_complete"] and now["space"]["endangered_spans"] == 0
 
 
+def adopted(c, servers):
+    return sum(int(n) for name in servers for n in re.findall(r" adopted .* blocks=(\d+)", c.log(name)))
+
+
 def repaired(c):
     return sum(c.log(name[:-4]).count(" repair content=") for name in os.listdir(f"{c.dir}/logs") if name.startswith("shard"))
 
 
 @promise
 def files_come_back_after_all_their_blocks_have_moved_to_disks_that_the_backup_does_not_know():
-    with Cluster(disks=6, shards=2, options=("--set", "capacity=1G")) as c:
+    with Cluster(disks=6, shards=2, options=("--set", "capacity=1G", "--set", "dead_after=10m")) as c:
         c.wait_for_level()
         files = {"/copies": os.urandom(100_000), "/coded": os.urandom(500_000), "/d/long": os.urandom(17_000_000),
                  "/d/equal-blocks": b"x" * (32 << 20)}
@@ -49,12 +53,14 @@ def files_come_back_after_all_their_blocks_have_moved_to_disks_that_the_backup_d
         assert refused.startswith("skua: the restore is not confirmed, because 4 files"), refused
         before = repaired(c)
         c.cluster("start", *new)
-        wait_for(lambda: misses_nothing(c) and c.skua("admin", "restore", "--confirm", check=False).returncode == 0, 90, "the blocks")
+        blocks = 3 + 6 + 2 * 6 + 2 * 6
+        wait_for(lambda: adopted(c, new) == blocks, 90, "the adoption of all blocks")
+        c.skua("admin", "restore", "--confirm")
         assert not unreadable(c, files)
         for name in old:
             c.skua("admin", "confirm-dead", "--disk", name)
         wait_for(lambda: misses_nothing(c), 60, "all blocks")
-        assert repaired(c) - before <= 3, "blocks are adopted where they are, and not copied"
+        assert repaired(c) == before, "blocks are adopted where they are, and not copied"
         assert c.skua("admin", "fsck", timeout=180).stdout == b"no problems found\n"
         for name in new[:2]:
             c.kill(name)
