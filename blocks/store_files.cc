@@ -38,7 +38,10 @@ Result<> Store::openSegmentFolder() {
 // Not by its path: another disk may have been mounted there since.
 Result<int> Store::openSegment(u32 segment) const {
     const std::string name = fmt::format("{:06}", segment);
-    const int fd = ::openat(segmentFolder_, name.c_str(), O_RDWR | O_CLOEXEC | (direct_ ? O_DIRECT : 0));
+    const int flags = O_CLOEXEC | (direct_ ? O_DIRECT : 0);
+    int fd = ::openat(segmentFolder_, name.c_str(), O_RDWR | flags);
+    // The kernel remounts a file system read-only after errors. Its blocks must stay readable, and writes fail by themselves.
+    if (fd < 0 && errno == EROFS) fd = ::openat(segmentFolder_, name.c_str(), O_RDONLY | flags);
     const int error = errno;
     if (fd < 0) return cannotOpen(segmentPath(segment), error);
     return fd;

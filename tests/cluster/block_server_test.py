@@ -141,6 +141,26 @@ def descriptors_do_not_grow_with_the_data_and_their_lack_is_reported():
 
 
 @promise
+def a_disk_that_the_kernel_has_made_read_only_can_still_be_read():
+    if os.geteuid() != 0:
+        raise Skip("only root can mount a file system")
+    c, _ = bare_cluster()
+    files = {f"/size{n}": os.urandom(int(65_536 * 1.2 ** (n + 1))) for n in range(20)}     # more segment files than stay open
+    with own_file_system(c) as point, BlockServer(c, [new_disk(c, f"{point}/d", "800M")], before=("prlimit", "--nofile=64:64")) as server:
+        server.wait_for_log("registered name=")
+        wait_for(lambda: c.skua("admin", "confirm-dead", "--disk", 1, "--force", check=False).returncode == 0, 30, "the first disk's end")
+        for name, data in files.items():
+            c.skua("put", name, input=data)
+        run("mount", "-o", "remount,errors=remount-ro", point)
+        device = os.path.basename(run("findmnt", "-no", "SOURCE", point).stdout.decode().strip())
+        with open(f"/sys/fs/ext4/{device}/trigger_fs_error", "w", encoding="ascii") as trigger:
+            trigger.write("test")
+        wait_for(lambda: run("touch", f"{point}/probe", check=False).returncode != 0, 30, "a read-only file system")
+        for name, data in files.items():
+            assert c.skua("cat", name).stdout == data
+
+
+@promise
 def a_second_block_server_is_refused_until_the_first_is_gone():
     c, disk = shared()
     with BlockServer(c, [disk]) as first:
