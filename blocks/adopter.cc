@@ -10,6 +10,7 @@ namespace skua::blocks {
 namespace {
 
 constexpr u64 kShortestOfferPause = 500 * kMillisecond, kLongestOfferPause = 10 * kMinute;
+constexpr u64 kHeldForAdoption = 30 * kDay;
 
 Task<std::vector<BlockServiceId>> silentDisks(net::GroupCaller& caller) {
     registry::GetMap hints_only;
@@ -26,7 +27,12 @@ Task<std::vector<BlockServiceId>> silentDisks(net::GroupCaller& caller) {
 
 void Adopter::begin(const Store& store, Monotonic now) {
     waiting_ = store.unsettled();
+    std::ranges::sort(waiting_); // so that a shard reads the spans of a content once
     begun_ = next_ = now;
+}
+
+bool Adopter::holds(const BlockId& id, Monotonic now) const {
+    return now.value < begun_.value + kHeldForAdoption && std::ranges::binary_search(waiting_, id);
 }
 
 Task<> Adopter::offer(Clock& clock, net::GroupCaller& caller, Store& store, BlockServiceId service, const Event& stopping) {
@@ -36,7 +42,6 @@ Task<> Adopter::offer(Clock& clock, net::GroupCaller& caller, Store& store, Bloc
     shard::OfferBlocks request;
     request.service = service;
     for (auto& [_, blocks] : by_shard) {
-        std::ranges::sort(blocks); // so that the shard reads the spans of a content once
         bool answers = true;
         for (std::size_t from = 0; from < blocks.size() && !stopping.isSet(); from += shard::kMostOffered) {
             const auto some = std::span(blocks).subspan(from, std::min<std::size_t>(blocks.size() - from, shard::kMostOffered));
@@ -58,6 +63,7 @@ Task<> Adopter::offer(Clock& clock, net::GroupCaller& caller, Store& store, Bloc
             answers = again.has_value();
         }
     }
+    std::ranges::sort(waiting_);
     // A round may take a tenth of the time, and the pauses grow with the time since the disk registered.
     const u64 now = clock.now().value;
     const u64 pause = std::max(10 * (now - started.value), (now - begun_.value) / 8);

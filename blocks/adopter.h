@@ -21,6 +21,8 @@ public:
     void begin(const Store& store, Monotonic now);
     // Nanoseconds until offer() has work.
     u64 untilDue(Monotonic now) const { return waiting_.empty() ? ~u64{0} : next_.value - std::min(next_, now).value; }
+    // A shard may still want the block, so the sweep must not erase it. Disks report all that they miss within a scrub period.
+    bool holds(const BlockId& id, Monotonic now) const;
     // Offers each waiting block once, and ends early if `stopping` is set. `caller` reaches the registry and the shards.
     Task<> offer(Clock& clock, net::GroupCaller& caller, Store& store, BlockServiceId service, const Event& stopping);
 
@@ -28,7 +30,7 @@ private:
     // Returns the blocks that are to be offered again.
     static Task<Result<std::vector<BlockId>>> offerSome(net::GroupCaller& caller, Store& store, shard::OfferBlocks offer);
 
-    std::vector<BlockId> waiting_;
+    std::vector<BlockId> waiting_; // sorted
     Monotonic begun_, next_;
     std::vector<BlockServiceId> silent_; // disks that the registry does not hear from
     Monotonic silentUntil_;              // when the registry is asked again

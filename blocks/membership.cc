@@ -447,6 +447,7 @@ Task<> Membership::ask(ShardId shard, std::size_t disk, std::vector<BlockId> blo
         if (reply->fates[i] == shard::FateOf::kDead) dead.push_back(blocks[i]);
     }
     (void)co_await d.store->settle(std::move(referenced));
+    std::erase_if(dead, [&](const BlockId& id) { return d.adopter.holds(id, ring_.now()); });
     auto over = co_await d.store->unclaimed(std::move(dead), options_.unclaimed_ns);
     if (!over || over->empty()) co_return Ok{};
     log::info("swept service={} shard={} blocks={}", d.disk.info().service.value, shard.value, over->size());

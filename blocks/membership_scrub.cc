@@ -146,6 +146,7 @@ Task<> Membership::lookForMissing(std::size_t disk) {
             // Others are probably missing, too. And an old copy has blocks that no file needs any more.
             co_await reportMissing(disk);
             if (!d.store->lostRows()) (void)co_await d.store->unsettleAll();
+            d.adopter.begin(*d.store, ring_.now());
         }
         const u64 pause = std::min(kMinute, kContentsTogether * paceOf(disk));
         co_await rest(std::max(pause, 10 * kMillisecond));

@@ -24,6 +24,18 @@ struct RestoredRow {
 };
 using Restored = store::Table<'\x08', RestoreKey, RestoredRow>;
 
+// Written by the confirmation, from level 6 on.
+struct ConfirmedRow {
+    Age at;
+    FIELDS(at)
+};
+using Confirmed = store::Table<'\x0a', RestoreKey, ConfirmedRow>;
+// Disks may still be reporting which blocks they have erased since the backup.
+inline bool restoredLately(const store::Reader& rows, Age now) {
+    const auto confirmed = Confirmed::get(rows, {});
+    return Restored::has(rows, {}) || (confirmed && now.value < confirmed->at.value + 2 * kDay);
+}
+
 struct LastBackupRow {
     Wall taken;
     FIELDS(taken)

@@ -128,6 +128,7 @@ void BackedUp::apply(store::Transaction& t, Time now, const Command& c, Outcome&
             LastBackup::put(t, {}, {note->taken});
         } else if (std::holds_alternative<backup::ConfirmRestore>(request)) {
             done = Ok{};
+            if (now.level >= backup::NoteBackup::kSince && Restored::has(t, {})) Confirmed::put(t, {}, {now.age});
             Restored::erase(t, {});
             unconfirmed_ = false;
         }

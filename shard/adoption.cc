@@ -124,7 +124,8 @@ bool adoptOne(Context& ctx, BlockServiceId service, const Adoption& one, SpanRow
     for (std::size_t i = 0; i < blocks.size(); i++) {
         // Another block of the span has moved away from this disk. Its place stays empty until its new disk offers it.
         if (i != one.index && blocks[i].service != service) continue;
-        // A block that is not bad is on a disk that is away. That disk offers or sweeps it when it comes back.
+        // A block that is not bad is on a disk that is away. That disk offers or sweeps it when it first joins the restored
+        // cluster. If it has done so already, the block keeps its space until the disk asks about all its blocks again.
         if (blocks[i].bad) replaced.push_back(blocks[i]);
         blocks[i] = {{}, {}, blocks[i].sum, false};
     }

@@ -1,4 +1,5 @@
-// Adoption: a shard that was restored from a backup, or recovered from an old copy, takes back blocks that have moved since.
+// Adoption: a shard that was restored from a backup takes back blocks that have moved since. So does one that was recovered from
+// an old copy, but only from disks that notice that they miss blocks.
 //
 // Repair, drains and rebalancing write a block again under a new id, but with the same content, length and checksum. So a block
 // that no span refers to can stand for any block of its content that has this length and checksum, and disks need to remember

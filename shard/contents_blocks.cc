@@ -88,7 +88,7 @@ Result<std::vector<FateOf>> fates(const Reading& r, BlockServiceId service, cons
 
 void reportBad(Context& ctx, BlockServiceId service, const std::vector<BlockId>& blocks) {
     // After a restore a disk knows which blocks it has erased since the backup: then it is no hearsay.
-    const bool known = ctx.server && raft::Restored::has(ctx.rows, {});
+    const bool known = ctx.server && raft::restoredLately(ctx.rows, ctx.now.age);
     for (const auto& [content, wanted] : group(ctx.config, blocks)) {
         std::map<u64, SpanRecord> spans;
         findBlocks(ctx.rows, service, content, wanted, [&](const SpanRecord& s, const BlockId&) { spans.emplace(s.offset, s); });

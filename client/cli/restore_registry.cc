@@ -63,6 +63,13 @@ Task<Result<>> formRegistry(net::Pool& pool, RegistryServers servers, registry::
                             fmt::format("two registry servers are called {}; give each its own name", server.name));
     config.awaits_restore = true;
     const std::string format = wire::encode(raft::HostRequest{registry::formatOfRegistry(std::move(config), stores)});
+    for (const RegistryServer& server : servers.found) { // an earlier release would take the request, and not understand it
+        net::Message probe;
+        probe.kind = net::Kind::kHost;
+        probe.body = wire::encode(raft::HostRequest{raft::HostStatus{}});
+        probe.level = kLevel;
+        CO_TRY_OK(co_await pool.call(server.address, std::move(probe), 10 * kSecond));
+    }
     for (const RegistryServer& server : servers.found) {
         net::Message message;
         message.kind = net::Kind::kHost;
@@ -89,10 +96,11 @@ Task<Result<>> makeRegistry(Ring& ring, net::Pool& pool, std::vector<std::string
     RegistryServers servers;
     while (!complete_since || ring.now().value < complete_since->value + precedence) {
         servers = co_await askRegistryServers(pool, addresses);
-        if (2 * servers.members() > addresses.size() || servers.found.empty()) co_return Ok{};
+        if (2 * servers.members() > addresses.size()) co_return Ok{};
+        if (servers.found.empty() && ring.now().value > begun.value + kServersStartNs) co_return Ok{};
         if (!servers.silent.empty()) {
             complete_since.reset();
-            if (ring.now().value > begun.value + kServersStartNs)
+            if (!servers.found.empty() && ring.now().value > begun.value + kServersStartNs)
                 co_return Error(Code::Unavailable,
                                 fmt::format("the registry server at {} does not answer. Start it, or remove it from "
                                             "`registry` in skua.conf on all machines",

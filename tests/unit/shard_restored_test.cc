@@ -61,5 +61,20 @@ TEST_F(RestoredShard, BelievesDisksThatHaveErasedAllBlocksOfAFile) {
     EXPECT_EQ(unreadable(), 1u);
 }
 
+TEST_F(RestoredShard, BelievesDisksForTwoDaysAfterTheConfirmation) {
+    const SpanRecord first = file("f"), second = file("g");
+    store::Transaction t(w.kv);
+    raft::Confirmed::put(t, {}, {w.now.age});
+    w.kv.write(t.writes());
+    for (const SpanRecord& span : {first, second}) {
+        w.pass(kDay + kHour);
+        for (const BlockRef& block : span.blocks) EXPECT_TRUE(w.asServer(ReportBad{block.service, {block.id}}));
+    }
+    const auto reply = w.read(Endangered{});
+    ASSERT_EQ(reply->contents.size(), 2u);
+    EXPECT_EQ(reply->contents[0].unreadable, 1u);
+    EXPECT_EQ(reply->contents[1].unreadable, 0u);
+}
+
 } // namespace
 } // namespace skua::shard
