@@ -65,8 +65,9 @@ std::string kernelPathOf(const std::string& point) {
 }
 
 Result<std::string> configOfSource(const std::string& source) {
-    if (source == kPlainSource || source == "skuafs" || source == "none") return std::string();
     struct stat st;
+    const bool label = source.find_first_of("/.") == source.npos && (::stat(source.c_str(), &st) != 0 || S_ISDIR(st.st_mode));
+    if (source == kPlainSource || label) return std::string();
     const bool readable = ::stat(source.c_str(), &st) == 0 && access(source.c_str(), R_OK) == 0;
     if (readable && !S_ISDIR(st.st_mode)) return source;
     return Error(Code::NotFound,

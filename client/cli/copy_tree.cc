@@ -142,7 +142,8 @@ Task<Result<>> Copier::mergeRemoteDir(Job job, Traits traits, Attributes there) 
     shard::SetAttr set;
     set.inode = there.inode;
     const u32 allowed = same_users || adopts ? wanted.mode : traits.modeWithoutAcl();
-    const u32 mode = ((there.mode & (allowed | 07700)) | (adopts ? wanted.mode & 07000 : 0)) & 07777;
+    const bool may_change = root_ || there.uid == ::geteuid();
+    const u32 mode = (may_change ? (there.mode & (allowed | 07700)) | (adopts ? wanted.mode & 07000 : 0) : there.mode) & 07777;
     if (adopts && !same_users) {
         set.mode = mode & ~077u;
         set.uid = wanted.uid;

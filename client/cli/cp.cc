@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t kShown = 50; // failures
 constexpr u32 kMostJobs = 256;
 
-int copy(const Settings& settings, const CopyOptions& options, std::vector<std::string> paths, bool json) {
+int copy(const Settings& settings, CopyOptions options, std::vector<std::string> paths, bool json) {
     if (paths.size() < 2)
         return usage("the destination is missing; write skua cp SOURCE... DEST, such as skua cp FILE skua:/path");
     const std::string target = paths.back();
@@ -25,7 +25,10 @@ int copy(const Settings& settings, const CopyOptions& options, std::vector<std::
         remote = remote || isRemote(p);
     }
     if (target.empty()) return usage("a path is empty");
-    if (options.jobs < 1 || options.jobs > kMostJobs) return usage(fmt::format("--jobs takes 1 to {}", kMostJobs));
+    if (options.jobs < 1 || options.jobs > kMostJobs) {
+        options.jobs = std::clamp<u32>(options.jobs, 1, kMostJobs);
+        fail(fmt::format("warning: --jobs takes 1 to {}, so {} is used", kMostJobs, options.jobs));
+    }
     if (options.update && (target == "-" || std::ranges::count(paths, "-") > 0))
         return usage("--update compares sizes and times, which standard input and output do not have");
     if (options.verify && target == "-") return usage("--verify cannot read standard output back");

@@ -142,8 +142,7 @@ Task<int> ls(Client& client, const LsFlags& flags) {
 void addLs(Commands& all) {
     auto o = std::make_shared<LsFlags>();
     Flags& f = all.add("ls", "Lists directories", "skua ls -l /photos", [&all, o] {
-        if (o->human && (!o->lengthy || o->json))
-            return usage("--human changes the sizes that -l shows; use it with -l, and without --json");
+        if (o->human && (!o->lengthy || o->json)) fail("warning: --human has no effect without -l, or with --json");
         if (o->paths.empty()) o->paths.push_back("/");
         return withClientCode(all.settings, [&](Client& client) { return ls(client, *o); });
     });

@@ -1,7 +1,9 @@
 // skua: the command line. Commands stand in files of their own; all.h lists them.
+#include <filesystem>
 #include "client/cli/all.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/setup/setup.h"
+#include "core/base/config.h"
 #include "core/base/log.h"
 
 int main(int argc, char** argv) {
@@ -32,10 +34,14 @@ int main(int argc, char** argv) {
     // These would otherwise act on another cluster than the one that the user has named.
     for (const Commands::Command& command : all.all()) {
         if (!command.flags->chosen() || settings.config.empty()) continue;
-        if (command.name.starts_with("cluster "))
+        const bool cluster = command.name.starts_with("cluster ");
+        std::error_code ec;
+        if (cluster && !command.flags->given("--dir")) {
+            if (std::filesystem::equivalent(settings.config, skua::defaultClusterFolder() + "/skua.conf", ec)) continue;
             return usage("`skua cluster` takes the cluster's folder with --dir, not --config");
-        if (command.name == "setup" || command.name == "bench disk" || command.name.starts_with("internal "))
-            return usage("`skua " + command.name + "` reads no configuration file; leave out --config");
+        }
+        if (cluster || command.name == "setup" || command.name == "bench disk" || command.name.starts_with("internal "))
+            fail("warning: --config has no effect on `skua " + command.name + "`");
     }
     const int code = all.run();
     flushOutput();

@@ -88,7 +88,7 @@ Task<int> tree(Client& client, const TreeFlags& flags) {
 void addTree(Commands& all) {
     auto o = std::make_shared<TreeFlags>();
     Flags& f = all.add("tree", "Shows a directory as a tree", "skua tree --depth 2 /photos", [&all, o] {
-        if (o->given->given("--most") && (o->all || o->json)) return usage("--all and --json show every entry; leave out --most");
+        if (o->given->given("--most") && (o->all || o->json)) fail("warning: --most has no effect with --all or --json");
         return withClientCode(all.settings, [&](Client& client) { return tree(client, *o); });
     });
     o->given = &f;

@@ -137,11 +137,13 @@ def a_path_on_a_mount_names_the_file_and_its_cluster():
 
 
 @promise
-def options_that_cannot_take_effect_are_refused():
-    for command in ("undelete --number 1 --at @1 /f", "cp --verify skua:/f -", "cp --update - skua:/f", "cp --jobs 0 skua:/f skua:/g",
-                    "mv -n --exchange /f /g", "ls --human /", "tree --all --most 3", "policy apply --status --purge /",
-                    "bench meta --op stat --size 1", f"--config {shared().dir}/skua.conf cluster status --dir {shared().dir}"):
+def options_that_cannot_take_effect_are_refused_or_named():
+    for command in ("undelete --number 1 --at @1 /f", "cp --verify skua:/f -", "cp --update - skua:/f",
+                    "mv -n --exchange /f /g", "policy apply --status --purge /",
+                    "bench meta --op stat --size 1", f"--config {shared().dir}/skua.conf cluster status"):
         refused(2, *command.split())
+    for command in ("ls --human /", "tree --depth 1 --all --most 3", f"--config {shared().dir}/skua.conf cluster status --dir {shared().dir}"):
+        assert b"has no effect" in shared().skua(*command.split()).stderr, command
     skua("mkdir", "/now")
     skua("rm", "-d", "--now", "/now")
     assert all(v["kept_until_ns"] - v["until_ns"] < 31 * 60 * 10**9 for v in json.loads(skua("versions", "--json", "/now")))
