@@ -144,7 +144,8 @@ Task<bool> Watches::hearPending(ShardId shard, u64 until) {
     auto answered = peeked->done.wait(clock_, kCatchUpWithin);
     (void)co_await answered;
     Result<shard::Watch::Reply>& reply = peeked->reply;
-    if (!reply) co_return reply.code() == Code::Invalid; // from a server of an earlier release
+    if (!reply)
+        co_return reply.code() == Code::Invalid || reply.code() == Code::NotPermitted; // from a server of an earlier release
     // One leader's cursors grow. If the shard's is another one, the poll is about to bring notices or a gap.
     while (s.gaps == gaps && (reply->cursor < cursor || reply->cursor > s.cursor)) {
         const u64 now = clock_.now().value;

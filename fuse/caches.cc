@@ -143,8 +143,10 @@ Task<> Caches::dropOldPages(NodePtr node) {
 
 Task<> Caches::writeBack(NodePtr node) {
     if (node->editors == 0 || !offThread) co_return Ok{};
-    const Job job = [ino = node->ino](const Session& session) { session.dropPages(ino); };
-    co_await offThread(job);
+    for (bool written = false; !written;) { // without a limit, because the pages must not be lost
+        const auto dropped = co_await mount_.dropPages(node->ino);
+        written = dropped.has_value();
+    }
     co_return Ok{};
 }
 
@@ -152,14 +154,16 @@ Task<> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
     if (node->editors == 0 || !offThread) co_return Ok{};
     for (const auto& [_, handle] : mount_.openFiles.all())
         if (handle->node == node && handle->edits()) processes.insert(handle->opener);
-    const Job job = [&processes, ino = node->ino](const Session& session) {
+    bool mapped = false;
+    const Job job = [&processes, &mapped, ino = node->ino](const Session&) {
         const auto may_have_mapped = [ino](pid_t pid) {
             const auto inodes = callers::sharedMappings(pid);
             return !inodes || inodes->contains(ino);
         };
-        if (std::ranges::any_of(processes, may_have_mapped)) session.dropPages(ino);
+        mapped = std::ranges::any_of(processes, may_have_mapped);
     };
     co_await offThread(job);
+    if (mapped) co_await writeBack(node);
     co_return Ok{};
 }
 

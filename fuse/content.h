@@ -71,6 +71,7 @@ public:
     // again), so whoever commits next asks first, by learn(): the file as it is, if all of ours is in it. None: edit() has what
     // is left to do. OutcomeUnknown: others have changed it since, and nobody can say.
     void unheard(client::Sent sent);
+    bool appends() const { return appendFrom_.has_value(); } // bytes that get their place only with the commit
     bool unheard() const { return !unheard_.empty() && appendFrom_.has_value(); }
     // Of a commit with all bytes where they are here.
     client::Sent sentAsHere(ContentId content, Generation generation) const {

@@ -38,6 +38,7 @@ struct LocksOfFile {
 // Programs that wait for locks. Each keeps a place of the kernel's queue, so there must be places for others (session.h).
 struct LockWaits {
     u32 waiting = 0;
+    u32 asking = 0;                      // requests for a lock that are not answered yet, including those that wait
     std::map<u64, u64> on;               // owner of fcntl() locks -> the owner here that it waits for
     std::optional<Monotonic> levelUntil; // until then, locks wait for a level that is about to begin
     bool circular(u64 owner) const;

@@ -33,14 +33,14 @@
 #include "fuse/metrics.h"
 #include "fuse/mount.h"
 #include "fuse/operations.h"
+#include "fuse/page_drops.h"
 #include "fuse/system_mount.h"
 #include "fuse/waiting.h"
 
 namespace skua::fuse {
 namespace {
 
-constexpr u64 kPagesWithin = 10 * kSecond;
-constexpr unsigned kTellers = 4;           // threads: each may wait for one file
+constexpr unsigned kTellers = 16;          // threads: each may wait for one file
 constexpr u64 kUsersGrace = kSecond;       // told to go, and all is committed, while somebody has files open
 constexpr u64 kSoonGrace = 5 * kSecond;    // for what is not committed when told to go
 constexpr u64 kCommitGrace = 55 * kSecond; // and in the end: `umount` takes a minute at most
@@ -119,23 +119,6 @@ void pinHere() {
     CPU_ZERO(&one);
     CPU_SET(static_cast<unsigned>(std::max(0, sched_getcpu())), &one);
     if (sched_setaffinity(0, sizeof one, &one) != 0) log::warn("not pinned error={}", std::strerror(errno));
-}
-
-Task<> dropPagesNow(Offload& telling, const Session& session, u64 ino, std::shared_ptr<Event> done) {
-    auto job = telling.run([&session, ino] { session.dropPages(ino); });
-    co_await job;
-    done->set();
-    co_return Ok{};
-}
-
-// The kernel waits for pages that are just being read, perhaps from disks that are away.
-Task<Result<>> dropPages(Mount& mount, Offload& telling, const Session& session, u64 ino) {
-    auto done = std::make_shared<Event>();
-    mount.start(dropPagesNow(telling, session, ino, done));
-    auto waiting = done->wait(mount.clock, kPagesWithin);
-    const bool in_time = co_await waiting;
-    if (in_time) co_return Ok{};
-    co_return Error(Code::Io, "old bytes of this file are still being read");
 }
 
 Task<> expireNames(Offload& telling, const Session& session, const Caches::KernelNames& names) {
@@ -313,6 +296,7 @@ int serve(Settings& settings) {
     if (wanted.pin) pinHere();
 
     Offload telling(ring, kTellers, "pages"); // outlives the mount's tasks
+    PageDrops pages(telling);
     Mount mount(ring, (*process)->client(), wanted);
     const std::string words = libfuseOptions(wanted);
     fuse_args args = FUSE_ARGS_INIT(0, nullptr);
@@ -331,7 +315,7 @@ int serve(Settings& settings) {
     if (wanted.transport == MountOptions::Transport::kIoUring && !(*session)->overIoUring())
         log::warn("io_uring is not available for FUSE; switch it on with: echo 1 > /sys/module/fuse/parameters/enable_uring");
     mount.session = (*session)->raw();
-    mount.dropPages = [&mount, &telling, &served = **session](u64 ino) { return dropPages(mount, telling, served, ino); };
+    mount.dropPages = [&mount, &pages, &served = **session](u64 ino) { return pages.drop(mount, served, ino); };
     mount.caches.offThread = [&telling, &served = **session](const Caches::Job& job) { return offThread(telling, served, job); };
     if ((*session)->expiresNames())
         mount.caches.expireNames = [&telling, &served = **session](const Caches::KernelNames& names) {

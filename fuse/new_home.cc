@@ -15,6 +15,14 @@ bool mayStandFor(const Attributes& now, const Attributes& was) {
     return now.inode.isDirectory() && now.uid == was.uid && more == 0 && (now.gid == was.gid || !(now.mode & S_IRWXG));
 }
 
+// With an access control list, the mode does not say who has access.
+Task<Result<bool>> hasSameAcl(Mount& mount, InodeId now, NodePtr was) {
+    const std::string name = client::kAccessAcl;
+    const auto acl = co_await mount.client.metadata.getXattr(now, name);
+    if (!acl && acl.code() != Code::NoAttribute) co_return acl.error();
+    co_return (acl ? *acl : std::string()) == was->acls.access;
+}
+
 // The past version has the directory's policy and extended attributes, too.
 Task<Result<InodeId>> bringBack(Mount& mount, NodePtr dir, InodeId parent, std::string name) {
     client::Metadata& metadata = mount.client.metadata;
@@ -26,6 +34,8 @@ Task<Result<InodeId>> bringBack(Mount& mount, NodePtr dir, InodeId parent, std::
         if (back || back.code() == Code::Exists) co_return back;
     }
     Inherited is{{dir->attributes.uid, dir->attributes.gid}, dir->attributes.mode & 07777, {}};
+    // The bits of the group may be the mask of an access control list that this mount does not know.
+    if (dir->acls.until == 0 && !dir->acls.any()) is.mode &= ~u32{S_IRWXG};
     if (!dir->acls.access.empty()) is.acls.push_back({client::kAccessAcl, {dir->acls.access}});
     if (!dir->acls.defaults.empty()) is.acls.push_back({client::kDefaultAcl, {dir->acls.defaults}});
     CO_TRY(const Attributes made, co_await metadata.mkdir(parent, name, is.modeAtFirst(), is.owner));
@@ -44,7 +54,14 @@ Task<Result<Name>> successorOf(Mount& mount, NodePtr dir, Name parent) {
         if (found.code() == Code::Exists || found.code() == Code::NotFound || (there && there->attributes.nlink == 0))
             co_return Error(Code::Conflict, "other clients keep changing the directory " + name);
         if (!found) co_return found.error();
-        if (there && there->inode != dir->id && !mayStandFor(there->attributes, dir->attributes)) continue;
+        if (there && there->inode != dir->id) {
+            if (!mayStandFor(there->attributes, dir->attributes)) continue;
+            const auto same = co_await hasSameAcl(mount, there->inode, dir);
+            if (same.code() == Code::NotFound)
+                co_return Error(Code::Conflict, "other clients keep changing the directory " + name);
+            CO_TRY_OK(same);
+            if (!*same) continue;
+        }
         mount.changedDir(parent.dir);
         mount.changed(dir);
         co_return Name{*found, parent.name + "/" + name};

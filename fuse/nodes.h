@@ -58,6 +58,7 @@ struct Node {
     } acls;
 
     bool pending = false;                     // its name and inode are ours alone
+    bool rehomed = false;                     // pending: its directory was removed, and it has moved to another (new_home.h)
     bool truncating = false;                  // pending: made with O_TRUNC
     bool nameless = false;                    // pending: made with O_TMPFILE, and linkat() has not given it a name
     bool linking = false;                     // pending: linkat() does; a name that is taken is an error

@@ -254,7 +254,9 @@ Task<Result<>> Mount::commitFresh(NodePtr node) {
         if (reply.code() != Code::Exists || node->linking) co_return reply.error();
         // Somebody else made the name meanwhile: our bytes go over theirs. (Or we did, and did not hear of it.)
         const InodeId there = reply.error().inode;
-        if (!there.isFile()) { // close() fails, but a shell does not notice that, so the bytes are kept
+        // The program has not opened a file in another directory, and may have no right to change it.
+        if (!there.isFile() ||
+            (node->rehomed && there != node->id)) { // a shell does not notice that close() fails, so the bytes are kept
             if (!under_its_name) co_return under_its_name;
             nodes.removeName(node);
             nodes.unhint(node);
@@ -452,6 +454,7 @@ Task<Result<>> Mount::moveToNewHome(NodePtr node) {
     nodes.removeName(node);
     nodes.unhint(node);
     directoryHolds.left(node->dir);
+    node->rehomed = node->rehomed || home.dir != node->dir;
     node->dir = home.dir;
     if (!nodes.pending(node->dir, node->name)) nodes.addPending(node);
     node->content->resetStream();

@@ -56,8 +56,10 @@ Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done)
     co_await commitWrites(node, deferred.writers);
     if (node && node->editors > 0) {
         const auto written = co_await mount_.makeDurable(node);
-        // Later it would go over what the next program writes under its lock.
-        if (!written) co_await mount_.giveUp(node, written.error());
+        // Later it would go over what the next program writes under its lock. A program that still has its lock may try again.
+        const auto exclusive = [](const FileLock& lock) { return lock.type == LockType::kExclusive; };
+        const bool held = std::ranges::any_of(mount_.client.metadata.locks().of(node->id), exclusive);
+        if (!written && !held) co_await mount_.giveUp(node, written.error());
     }
     done->set();
     co_return Ok{};

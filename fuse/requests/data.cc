@@ -140,6 +140,8 @@ Task<> fallocate(Mount& mount, Request request, NodePtr node, int mode, u64 offs
     }
     const LockUser user{handle, request.pid(), true};
     auto ready = co_await checkLocks(mount, node, user);
+    // Otherwise the appended bytes would be fixed at the end that this mount knows, over those of other mounts.
+    if (ready && !node->pending && node->content->appends()) ready = co_await mount.publishLocked(node);
     if (ready) ready = co_await mount.refresh(node);
     if (ready) ready = co_await node->content->ensureBase();
     const u64 end = offset + length;

@@ -126,6 +126,13 @@ Task<Result<>> attemptAfterCloses(Mount& mount, Request& request, NodePtr node, 
 }
 
 Task<> lock(Mount& mount, Request request, NodePtr node, FileLock wanted, LockCaller caller, bool waits) {
+    // An unlock waits for the kernel to send changed pages, so the programs behind it must leave places in the queue for these.
+    const bool takes = wanted.type != LockType::kNone;
+    if (takes && mount.lockWaits.asking >= kPlacesForLocks + mount.options.depth / 2) {
+        request.fail(ENOLCK);
+        co_return Ok{};
+    }
+    mount.lockWaits.asking += takes;
     auto done = co_await attemptUnlessInterrupted(mount, request, node, wanted, caller);
     if (done.code() == Code::Conflict) {
         // A flock() that changes a lock gives up the old one first: else two programs that do so would wait for each other.
@@ -133,6 +140,7 @@ Task<> lock(Mount& mount, Request request, NodePtr node, FileLock wanted, LockCa
         if (waits) done = co_await waitFor(mount, request, node, wanted, caller);
         else done = co_await attemptAfterCloses(mount, request, node, wanted, caller);
     }
+    mount.lockWaits.asking -= takes;
     if (done) request.ok();
     else if (done.code() == Code::Busy) request.fail(EINTR);
     else if (done.code() == Code::Locked) request.fail(EDEADLK);

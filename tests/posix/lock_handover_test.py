@@ -371,6 +371,18 @@ def an_uncommitted_fallocate_does_not_cut_what_another_mount_adds_later():
         assert cluster.skua("cat", "/" + os.path.basename(a)).stdout[MIB:] == b"end"
 
 
+@promise
+def fallocate_after_an_append_overwrites_no_append_of_another_mount():
+    for a, b in both_ways("appended", b"first "):
+        with opened(a, os.O_WRONLY | os.O_APPEND) as mine, opened(b, os.O_WRONLY | os.O_APPEND) as theirs:
+            os.write(mine, b"mine ")
+            os.write(theirs, b"theirs ")
+            os.fsync(theirs)
+            os.posix_fallocate(mine, 0, 8192)
+            os.fsync(mine)
+        assert cluster.skua("cat", "/" + os.path.basename(a)).stdout.rstrip(b"\0") == b"first theirs mine "
+
+
 if __name__ == "__main__":
     try:
         main()

@@ -3,7 +3,7 @@
 import ctypes, errno, fcntl, os, shutil, stat, struct, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, require_mount, wait_for
+from harness import Cluster, main, promise, require_mount, run, wait_for
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 MIB = 1 << 20
@@ -163,6 +163,34 @@ def a_new_file_survives_the_removal_of_its_directory():
                 assert home.startswith("d.recovered-") and os.listdir(f"{there}/{top}/d") == []
             assert stored(f"{there}/{top}/{home}/f") == data, top
             assert stat.S_IMODE(os.stat(f"{there}/{top}/{home}").st_mode) == 0o700
+
+
+@promise
+def a_rescued_file_replaces_no_other_file_and_gets_no_new_readers():
+    def remake_with_the_same_name(path):
+        remove_and_remake(path)
+        write(f"{path}/f", b"theirs")
+
+    def remake_with_an_acl(path):
+        remove_and_remake(path)
+        run("setfacl", "-m", "u:4002:rx", path)
+
+    for here, there in pairs("neighbours"):
+        for change in (remake_with_the_same_name, remake_with_an_acl):
+            for attempt in range(100):  # the removal has to come before the hold
+                top = f"{change.__name__}{attempt}"
+                os.makedirs(f"{there}/{top}/d")
+                fd = os.open(f"{here}/{top}/d/f", os.O_CREAT | os.O_WRONLY)
+                refused = error_of(change, f"{there}/{top}/d")
+                os.write(fd, b"ours")
+                error_of(os.fsync, fd)
+                error_of(os.close, fd)
+                if not refused:
+                    break
+            assert not refused
+            found = {os.path.relpath(f"{folder}/{name}", f"{there}/{top}").split("recovered-")[0]: stored(f"{folder}/{name}")
+                     for folder, _, names in os.walk(f"{there}/{top}") for name in names}
+            assert found == ({"d.": b"ours"} if change is remake_with_an_acl else {"d/f": b"theirs", "d/f.": b"ours"}), found
 
 
 @promise
