@@ -2,6 +2,8 @@
 #include "client/undelete.h"
 
 #include <fmt/format.h>
+#include <algorithm>
+#include "client/past_walk.h"
 #include "client/privileges.h"
 
 namespace skua::client {
@@ -10,15 +12,60 @@ namespace {
 
 bool isEntry(const Version& version) { return version.kind == Version::Kind::kEntry; }
 
-Result<Version> versionAt(const std::vector<Version>& versions, const Place& place, Wall at) {
-    const Version *entry = nullptr, *content = nullptr;
-    for (const Version& v : versions)
-        if (isEntry(v) && v.until >= at) entry = &v;
-    const InodeId inode = entry ? entry->inode : place.exists() ? place.attributes->inode : InodeId{};
-    for (const Version& v : versions)
-        if (!isEntry(v) && v.inode == inode && v.until >= at) content = &v;
-    if (content || entry) return content ? *content : *entry;
-    return Error(Code::NotFound, place.path + " has no past version of that time; `skua versions` lists them");
+constexpr Wall kStillThere{~u64{0}}; // as `until`: the file that has the name now
+
+// An inode that has had the name, or has it.
+struct Holder {
+    Version version;
+    Attributes attributes;
+    Wall since; // when it got the name; 0: unknown
+};
+
+// Those that had the name at `at` or later, oldest first.
+Task<Result<std::vector<Holder>>> holdersFrom(Metadata& metadata, std::vector<Version> versions, Place place, Wall at) {
+    std::erase_if(versions, [&](const Version& v) { return !isEntry(v) || v.until < at; });
+    std::ranges::reverse(versions);
+    std::vector<Holder> holders;
+    std::vector<InodeId> inodes;
+    for (const Version& v : versions) inodes.push_back(v.inode);
+    CO_TRY(const auto attributes, co_await metadata.getAttrs(std::move(inodes)));
+    for (std::size_t i = 0; i < versions.size(); i++)
+        if (attributes[i]) holders.push_back({versions[i], *attributes[i], {}});
+    if (!holders.empty()) {
+        const Wall until = holders.front().version.until;
+        shard::ListPast request{place.dir, place.name, {until.value + 1}, 1, true};
+        CO_TRY(const auto own, co_await pastPage(metadata, request));
+        if (!own.entries.empty() && own.entries[0].until == until) holders.front().since = own.entries[0].ending.since;
+    }
+    if (place.exists() && !place.isDirectory()) {
+        const Attributes& now = *place.attributes;
+        holders.push_back({{Version::Kind::kEntry, place.name, now.inode, kStillThere, {}, now.mtime, now.size}, now, {}});
+    }
+    co_return holders;
+}
+
+// Usually it is the first version that ended after `at`. But a version that was restored has left its place in the list. Then it
+// is the youngest one that existed at that time.
+Result<Version> versionAt(const std::vector<Version>& versions, const std::vector<Holder>& holders, const Place& place, Wall at) {
+    const Holder* holder = nullptr;
+    for (const Holder& h : holders)
+        if (h.attributes.birth <= at && (!holder || h.attributes.birth > holder->attributes.birth)) holder = &h;
+    if (!holders.empty() && std::max(holders.front().since, holders.front().attributes.birth) <= at) holder = &holders.front();
+    const Error none(Code::NotFound, place.path + " has no past version of that time; `skua versions` lists them");
+    if (!holder) return none;
+
+    const Version *first = nullptr, *youngest = nullptr; // of its earlier contents
+    for (const Version& v : versions) {
+        if (isEntry(v) || v.inode != holder->version.inode || v.until < at) continue;
+        first = &v;
+        if (v.mtime <= at && (!youngest || v.mtime > youngest->mtime)) youngest = &v;
+    }
+    if (first && first->mtime <= at) return *first;
+    const Wall written = holder->attributes.mtime;
+    if (written <= at && (!youngest || written > youngest->mtime)) return holder->version;
+    if (first) return youngest ? *youngest : *first;
+    if (holder->version.until == kStillThere) return none; // it was edited in place
+    return holder->version;
 }
 
 // A new file with the version's bytes, and with the owner, permissions and extended attributes of the file that had them.
@@ -69,6 +116,7 @@ Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place
         co_return Ok{};
     }
     if (same_file) co_return Ok{};
+    if (version.until == kStillThere) co_return co_await copyVersion(fs, version, to);
     if (to.dir != from.dir) {
         CO_TRY(const Policy here, co_await metadata.policyOf(from.dir));
         CO_TRY(const Policy there, co_await metadata.policyOf(to.dir));
@@ -84,22 +132,25 @@ Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place
 
 } // namespace
 
-Result<Version> chooseVersion(const std::vector<Version>& versions, const Place& place, const UndeleteRequest& wanted) {
-    if (versions.empty()) return Error(Code::NotFound, place.path + " has no past versions");
+Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> versions, Place place, UndeleteRequest wanted) {
+    if (versions.empty()) co_return Error(Code::NotFound, place.path + " has no past versions");
     if (wanted.number > versions.size())
-        return Error(Code::NotFound,
-                     fmt::format("{} has only {} past versions; `skua versions` lists them", place.path, versions.size()));
-    if (wanted.number > 0) return versions[wanted.number - 1];
-    if (wanted.at) return versionAt(versions, place, *wanted.at);
+        co_return Error(Code::NotFound,
+                        fmt::format("{} has only {} past versions; `skua versions` lists them", place.path, versions.size()));
+    if (wanted.number > 0) co_return versions[wanted.number - 1];
+    if (wanted.at) {
+        CO_TRY(const auto holders, co_await holdersFrom(metadata, versions, place, *wanted.at));
+        co_return versionAt(versions, holders, place, *wanted.at);
+    }
     const auto removed = std::ranges::find_if(versions, isEntry);
-    return place.exists() || removed == versions.end() ? versions.front() : *removed;
+    co_return place.exists() || removed == versions.end() ? versions.front() : *removed;
 }
 
 Task<Result<std::string>> undelete(FileSystem& fs, UndeleteRequest wanted) {
     Metadata& metadata = fs.client().metadata;
     CO_TRY(const auto versions, co_await fs.versions(wanted.path));
     CO_TRY(const Place from, co_await resolve(metadata, wanted.path, Follow::kNotLast));
-    CO_TRY(const Version version, chooseVersion(versions, from, wanted));
+    CO_TRY(const Version version, co_await chooseVersion(metadata, versions, from, wanted));
     Place to = from;
     if (!wanted.to.empty()) { CO_TRY(to, co_await resolve(metadata, wanted.to, Follow::kNotLast)); }
     const bool may_replace = wanted.to.empty() && (wanted.number > 0 || wanted.at) && !version.directory && !to.isDirectory();

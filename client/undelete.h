@@ -27,6 +27,6 @@ struct Undeleted {
 Task<Result<>> undeleteTree(FileSystem& fs, UndeleteRequest wanted, Undeleted& result);
 
 // For undeleteTree(). The version that the request means; `place` is that of its path. NotFound says why there is none.
-Result<Version> chooseVersion(const std::vector<Version>& versions, const Place& place, const UndeleteRequest& wanted);
+Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> versions, Place place, UndeleteRequest wanted);
 
 } // namespace skua::client

@@ -40,7 +40,7 @@ public:
         if (!wanted_.to.empty()) { CO_TRY(to, co_await resolve(metadata_, wanted_.to, Follow::kNotLast)); }
         std::vector<Version> versions;
         if (!from.name.empty()) { CO_TRY(versions, co_await fs_.versions(wanted_.path)); }
-        const Result<Version> version = chooseVersion(versions, from, wanted_);
+        const Result<Version> version = co_await chooseVersion(metadata_, versions, from, wanted_);
         if (to.isDirectory()) {
             CO_TRY_OK(co_await planInPlace(to, version));
             co_return co_await restoreBelow(to.attributes->inode, to.path);
@@ -95,7 +95,7 @@ private:
             planGiven();
             co_return co_await storePlan(dir);
         }
-        const Wall after = earlier ? earlier->removal.ended : Wall{};
+        const Wall after = earlier && !earlier->given ? earlier->removal.ended : Wall{};
         if (!interrupted) { CO_TRY_OK(co_await findRemoved(dir, place.path, after)); }
         const std::optional<Removal> removal = finder_.last();
         if (!removal && earlier) {

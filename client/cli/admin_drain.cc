@@ -140,7 +140,6 @@ int removeDisks(client::Process& process, const std::string& text) {
         if (!said) return fail(said.error());
         if (!said->empty()) print(*said + "\n");
     }
-    print("next: `skua admin backup`, because earlier backups do not know where the blocks have moved\n");
     return kFine;
 }
 

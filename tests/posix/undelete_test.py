@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """`skua undelete` restores the version or the moment that was meant, and nothing else."""
-import atexit, functools, json, os, sys
+import atexit, functools, json, os, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from harness import Cluster, main, promise, run, wait_for
@@ -74,6 +74,41 @@ def a_numbered_version_replaces_the_file_which_becomes_a_version():
     skua("rm", "/put/link")
     skua("undelete", "--to", "/put-other/link", "/put/link")
     assert skua("cat", "/put-other/link") == b"3"
+
+
+def newest_end(path):
+    """A nanosecond before the newest past version of the path ended, for --at."""
+    until = json.loads(skua("versions", "--json", path))[0]["until_ns"] - 1
+    return f"@{until // 10**9}.{until % 10**9:09}"
+
+
+@promise
+def a_time_means_the_same_version_after_other_restores():
+    def rewrite(path, text):
+        shell(f"printf {text} > .{path}; sync .{path}", mount())
+
+    for path, write in (("/at-put", lambda path, text: skua("put", path, input=text.encode())), ("/at-rewritten", rewrite)):
+        write(path, "1")
+        times = {}
+        for old, new in ("12", "23"):
+            times[old] = f"@{time.time():.6f}"
+            write(path, new)
+        for text in "11221":
+            skua("undelete", "--at", times[text], path)
+            assert skua("cat", path) == text.encode(), (path, text)
+        assert "no past version of that time" in refused(1, "undelete", "--at", "2020-01-01", path)
+
+
+@promise
+def a_chosen_moment_does_not_bind_a_later_undelete():
+    shell("mkdir bound; cd bound; echo > early; echo > mark; unlink mark; echo > late", mount())
+    moment = newest_end("/bound/mark")
+    skua("rm", "-r", "/bound")
+    assert "no past version of that time" in refused(1, "undelete", "-r", "--at", "2020-01-01", "/bound")
+    skua("undelete", "-r", "--at", moment, "/bound")
+    assert names("/bound") == ["early", "mark"]
+    skua("undelete", "-r", "/bound")
+    assert names("/bound") == ["early", "late", "mark"]
 
 
 @promise
