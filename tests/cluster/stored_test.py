@@ -60,5 +60,10 @@ def a_cluster_of_format_5_opens_completely():
     opens_completely("format-5")
 
 
+@promise
+def a_cluster_of_format_6_opens_completely():
+    opens_completely("format-6")
+
+
 if __name__ == "__main__":
     main()

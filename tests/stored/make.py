@@ -27,7 +27,9 @@ with open_stored(f"format-{LEVEL - 1}") as c:
                         echo patch | dd of=edited bs=4093 seek=1 conv=notrunc,fsync; seq 2000 >> edited""", cwd=folder)
     with open(f"{folder}/leased/small", encoding="ascii") as f:
         fcntl.flock(f, fcntl.LOCK_EX)
+    run("sh", "-ec", "mkdir -p removed/d; echo x > removed/d/f; sync removed/d/f; rm -r removed", cwd=folder)
     c.unmount()
+    c.skua("admin", "backup", f"{c.scratch}/backup")
     os.makedirs(TO, exist_ok=True)
     with open(f"{TO}/manifest.txt", "w", encoding="utf-8") as f:
         f.write("\n".join(manifest(c.mount())) + "\n")
