@@ -3,6 +3,7 @@
 
 Ends with the counts of all faults and of every PROBE: what no run of the whole suite has seen is a failure.
 SKUA_SIM_SEEDS=FROM:RUNS replaces the seeds with faults, SKUA_LONG=1 makes it 2,000.
+With --choose, it prints new values for CHOSEN instead.
 """
 import collections, concurrent.futures, os, re, subprocess, sys, time
 
@@ -13,10 +14,8 @@ CALM = 100 if LONG else 10
 # An administrator's decisions, in raft_hosts_test, raft_backup_test and tests/cluster.
 NOT_HERE = {"probe " + p for p in ("a member goes on alone, by a human's word", "who was shut out speaks, and is not heard",
                                    "a change waits while the rows of a backup are taken")}
-# One seed in hundreds: must be seen in long runs only.
-RARE = {"probe " + p for p in ("a client hears of its change before another shard has counted",
-                               "a message between shards overtakes another", "an empty directory has a locked name",
-                               "a snapshot was installed, and the log not yet begun anew")}
+# They reach what seeds 1 to 50 miss. A change of the code can make other seeds necessary.
+CHOSEN = (100,)
 SHARING = ("a file is folded", "an editor compares its file", "a client grants a lock under its lock lease",
            "a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
            "a watched directory has changed")
@@ -36,14 +35,33 @@ def report(good, name, why=""):
     print(f"ok {name}" if good else f"FAIL {name}: {why}", flush=True)
 
 
-def batch(name, first, runs, flags):
+def counted(output):
+    return collections.Counter({what: int(n) for n, what in re.findall(r"^ +(\d+) (\w.*)$", output, re.M)})
+
+
+def unseen(counts):
+    return [what for what in {*counts, *SHARING} if counts[what] == 0 and what not in NOT_HERE]
+
+
+def choose(counts):
+    chosen = []
+    for seed in range(FIRST + RUNS, 2000):
+        if not unseen(counts):
+            break
+        seen = counted(chunk(seed, 1, [])[1])
+        if any(seen[what] for what in unseen(counts)):
+            chosen.append(seed)
+            counts.update(seen)
+    print(f"CHOSEN = {tuple(chosen)}", *(f"never: {what}" for what in unseen(counts)), sep="\n")
+
+
+def batch(name, first, runs, flags, more=()):
     """Runs the seeds and returns what they counted, and how many hours they simulated."""
     counts, hours, all_good = collections.Counter(), 0, True
-    work = [(n, min(CHUNK, first + runs - n)) for n in range(first, first + runs, CHUNK)]
+    work = [(n, min(CHUNK, first + runs - n)) for n in range(first, first + runs, CHUNK)] + [(n, 1) for n in more]
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         for (at, many), (code, output) in zip(work, pool.map(lambda w: chunk(*w, flags), work)):
-            for line in re.findall(r"^ +(\d+) (\w.*)$", output, re.M):
-                counts[line[1]] += int(line[0])
+            counts.update(counted(output))
             hours += sum(int(h) for h in re.findall(r": (\d+) h simulated", output))
             if code != 0:
                 all_good = False
@@ -55,19 +73,19 @@ def batch(name, first, runs, flags):
     return counts, hours, all_good
 
 
+if sys.argv[1:] == ["--choose"]:
+    choose(batch("anything fails", FIRST, RUNS, [])[0])
+    sys.exit(1 if failed else 0)
 started = time.monotonic()
 _, calm_hours, _ = batch("nothing fails", 1, CALM, ["--calm"])
-counts, hours, all_good = batch("anything fails", FIRST, RUNS, [])
+counts, hours, all_good = batch("anything fails", FIRST, RUNS, [], [seed for seed in CHOSEN if not FIRST <= seed < FIRST + RUNS])
 seconds = time.monotonic() - started
 code, output = chunk(FIRST, 2, ["--repeat"])
 report(code == 0, "a seed tells the same story twice", output[-2000:])
 for what, n in sorted(counts.items()):
     print(f"{n:10} {what}")
 print(f"{CALM + RUNS} seeds: {calm_hours + hours} h simulated in {seconds:.0f} s, {3600 * (calm_hours + hours) / seconds:.0f} simulated seconds a second")
-if all_good and RUNS >= 50:
-    never = [what for what in SHARING if counts[what] == 0]
-    report(not never, "clients have used locks, leases, watches and folds", "never: " + "; ".join(never))
-if all_good and RUNS >= 100:
-    never = [what for what, n in counts.items() if n == 0 and what not in NOT_HERE and (LONG or what not in RARE)]
-    report(not never, "every fault and every PROBE was seen", "never: " + "; ".join(never))
+if all_good:
+    never = sorted(unseen(counts))
+    report(not never, "every fault and every PROBE was seen", "never: " + "; ".join(never) + ". `tests/sim/sim_test.py --choose` looks for seeds")
 sys.exit(1 if failed else 0)
