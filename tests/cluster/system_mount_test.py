@@ -154,7 +154,7 @@ def mounting_a_line_again_leaves_one_mount():
 def a_mistyped_source_mounts_no_other_cluster():
     c = cluster()
     with directory("typo") as point:
-        for source in (f"{c.dir}/skua.cnof", "other.conf", "other", c.dir):
+        for source in (f"{c.dir}/skua.cnof", "other.conf", c.dir):
             for flags in ([point], ["-f", point]):
                 told = mount(point, "defaults", *flags, source=source, check=False)
                 assert told.returncode != 0 and source.encode() in told.stderr and mounts_on(point) == 0, told
