@@ -315,7 +315,8 @@ Task<> Membership::fetchMap() {
         return disk.state == registry::DiskState::kDead || disk.state == registry::DiskState::kDraining;
     };
     if (std::ranges::count_if(reply->map->disks, leaves) > std::ranges::count_if(map_.disks, leaves)) workIsLikely_.set();
-    if (reply->map->version.epoch != map_.version.epoch) // a restored registry knows the disks that the empty one refused
+    // A restored registry knows the disks that the empty one refused.
+    if (map_.shards != 0 && reply->map->version.epoch != map_.version.epoch)
         for (const auto& disk : service_.disks()) disk->register_at = Monotonic{};
     map_ = std::move(*reply->map);
     servers_.clear();

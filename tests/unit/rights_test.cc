@@ -41,9 +41,9 @@ TEST(Rights, AClientDoesNotSpeakForServersToShardsAndCoordinators) {
     const auto files = allowed<shard::Request>(shard);
     for (const char* of_servers :
          {"Fate", "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService", "TakeRepairs", "TakeMoves",
-          "Deliver", "Step", "Purge", "Delivered", "ReportQuota", "FreeSooner"})
+          "Deliver", "Step", "Purge", "Delivered", "ReportQuota", "FreeSooner", "OfferBlocks", "AdoptBlocks"})
         EXPECT_FALSE(files.contains(of_servers)) << of_servers;
-    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 14);
+    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 16);
     EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 2);
 }
 
