@@ -17,6 +17,10 @@ def writable(machine):
     return json.loads(machine.sh("skua status --json", check=False).stdout or "{}").get("writable")
 
 
+def disks_up(machine):
+    return {disk["id"] for disk in json.loads(machine.sh("skua status --json", check=False).stdout)["disks"] if disk["up"]}
+
+
 def write_and_back_up(machine):
     wait_for(lambda: writable(machine), 60, "a cluster")
     machine.sh("head -c 500000 /dev/urandom > /tmp/file && skua cp /tmp/file skua:/file && skua admin backup /tmp/backup")
@@ -38,13 +42,13 @@ def a_container_is_restored_from_the_backup_the_key_and_its_disks_also_beside_a_
         machine.sh(f"{STOP}; rm -r /var/lib/skua/*")
         set_up(machine, "/data/disk0")
         restore_and_read(machine)
+        wait_for(lambda: len(disks_up(machine)) == 2, 45, "the old disk and the new one")
 
         machine.sh(f"{STOP}; rm -r /var/lib/skua/* /etc/skua/{{skua.conf,server.env,client.key}}")
-        set_up(machine, "--metadata 10.0.0.1 /data/disk2 /data/disk0 /data/disk1")
+        set_up(machine, "--metadata 10.0.0.1 /data/disk2 /data/disk1")
         wait_for(lambda: "skua admin restore" in machine.read("/var/log/setup"), 30, "the advice to restore")
         restore_and_read(machine)
-        disks = json.loads(machine.sh("skua status --json", check=False).stdout)["disks"]
-        assert len({disk["id"] for disk in disks}) == 3, disks
+        wait_for(lambda: len(disks_up(machine)) == 2, 45, "the old disk and the new one")
 
 
 @promise
