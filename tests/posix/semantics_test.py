@@ -343,16 +343,15 @@ def mapped_memory_reaches_the_file():
 @promise
 def an_error_that_comes_late_comes_from_close():
     d = fresh("late")
-    os.mkdir(f"{d}/gone")
-    fd = os.open(f"{d}/gone/f", os.O_CREAT | os.O_WRONLY)
-    os.write(fd, b"lost")
-    cluster.skua("rm", "-r", "/late/gone")
+    fd = os.open(f"{d}/f", os.O_CREAT | os.O_WRONLY)
+    os.write(fd, b"late")
+    cluster.skua("mkdir", "/late/f")
     try:
         os.close(fd)
         raise AssertionError("close knew nothing of it")
     except OSError as e:
-        assert e.errno == errno.ENOENT, e
-    assert outside(f"{d}/gone/f") is None
+        assert e.errno == errno.EISDIR, e
+    assert cluster.skua("ls", "/late/f").stdout == b""
 
 
 @promise
