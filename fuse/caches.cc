@@ -150,8 +150,8 @@ Task<> Caches::writeBack(NodePtr node) {
     co_return Ok{};
 }
 
-Task<> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
-    if (node->editors == 0 || !offThread) co_return Ok{};
+Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
+    if (node->editors == 0 || !offThread) co_return false;
     for (const auto& [_, handle] : mount_.openFiles.all())
         if (handle->node == node && handle->edits()) processes.insert(handle->opener);
     bool mapped = false;
@@ -164,7 +164,7 @@ Task<> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
     };
     co_await offThread(job);
     if (mapped) co_await writeBack(node);
-    co_return Ok{};
+    co_return mapped;
 }
 
 // Programs compare stat() of a lock file with fstat(), so expiry is not enough for its names: a lookup that is under way can

@@ -47,7 +47,8 @@ public:
     // ask for less. The caller must not hold the node's lock.
     Task<> writeBack(NodePtr node);
     // The same, unless /proc shows that neither these processes nor those that opened the file have mapped it.
-    Task<> writeBackIfMapped(NodePtr node, std::set<pid_t> processes);
+    // True: one of them may have mapped it.
+    Task<bool> writeBackIfMapped(NodePtr node, std::set<pid_t> processes);
 
     void changed(const shard::Notice& notice);
     void missed(ShardId shard);

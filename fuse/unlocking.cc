@@ -35,7 +35,7 @@ Task<> Unlocking::prepare(NodePtr node, LockKind kind, Writers writers) {
         deferred.writers.processes.merge(writers.processes);
         deferred.writers.anybody |= writers.anybody;
     } else {
-        co_await commitWrites(std::move(node), std::move(writers));
+        (void)co_await commitWrites(std::move(node), std::move(writers));
     }
     co_return Ok{};
 }
@@ -53,8 +53,9 @@ Task<> Unlocking::leaseEnds(InodeId inode) {
 
 Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done) {
     const NodePtr node = deferred.node.lock();
-    co_await commitWrites(node, deferred.writers);
-    if (node && node->editors > 0) {
+    const bool mapped = co_await commitWrites(node, deferred.writers);
+    // Other writes were committed at their unlock. What is left belongs to a transaction that is still running.
+    if (mapped && node->editors > 0) {
         const auto written = co_await mount_.makeDurable(node);
         // Later it would go over what the next program writes under its lock. A program that still has its lock may try again.
         const auto exclusive = [](const FileLock& lock) { return lock.type == LockType::kExclusive; };
@@ -66,9 +67,10 @@ Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done)
 }
 
 // `locked` is null if the mount has forgotten the file.
-Task<> Unlocking::commitWrites(NodePtr locked, Writers writers) {
-    if (locked && writers.anybody) co_await mount_.caches.writeBack(locked);
-    else if (locked) co_await mount_.caches.writeBackIfMapped(locked, writers.processes);
+Task<bool> Unlocking::commitWrites(NodePtr locked, Writers writers) {
+    bool in_mapping = locked && writers.anybody;
+    if (in_mapping) co_await mount_.caches.writeBack(locked);
+    else if (locked) in_mapping = co_await mount_.caches.writeBackIfMapped(locked, writers.processes);
     writers.processes.erase(0);
     const std::set<u64> mapped = co_await changedInMemory(mount_, locked, writers.processes);
     std::map<u64, NodePtr> others;
@@ -83,7 +85,7 @@ Task<> Unlocking::commitWrites(NodePtr locked, Writers writers) {
         if (mapped.contains(other.first)) co_await mount_.caches.writeBack(other.second);
         (void)co_await mount_.makeDurable(other.second); // its close() tries again, and reports a failure
     }
-    co_return Ok{};
+    co_return in_mapping;
 }
 
 } // namespace skua::fuse

@@ -32,7 +32,8 @@ private:
         std::weak_ptr<Node> node;
         Writers writers;
     };
-    Task<> commitWrites(NodePtr locked, Writers writers);
+    // True: `locked` may have had changes in a mapping.
+    Task<bool> commitWrites(NodePtr locked, Writers writers);
     Task<> commitDeferred(Deferred deferred, std::shared_ptr<Event> done);
 
     Mount& mount_;

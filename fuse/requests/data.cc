@@ -166,7 +166,7 @@ Task<> lseek(Mount& mount, Request request, NodePtr node, u64 offset, int whence
     const std::shared_ptr<Content> content = node->content;
     // The kernel neither sends changed pages nor checks for other clients' changes before it asks.
     const std::set<pid_t> caller{request.pid()};
-    co_await mount.caches.writeBackIfMapped(node, caller);
+    (void)co_await mount.caches.writeBackIfMapped(node, caller);
     const auto heard = co_await mount.refresh(node);
     if (!heard) {
         request.fail(heard.error());

@@ -383,6 +383,20 @@ def fallocate_after_an_append_overwrites_no_append_of_another_mount():
         assert cluster.skua("cat", "/" + os.path.basename(a)).stdout.rstrip(b"\0") == b"first theirs mine "
 
 
+@promise
+def the_end_of_a_lock_lease_commits_no_half_of_a_transaction():
+    """Otherwise a database needs space for its rollback."""
+    for a, b in both_ways("transaction"):
+        with opened(a) as mine, opened(b) as theirs:
+            for _ in range(50):     # so often that the mount takes a lease
+                far_byte(mine, EX)
+                far_byte(mine, UN)
+            far_byte(mine, EX)
+            os.pwrite(mine, b"half", 0)
+            assert refused(far_byte, theirs)    # this ends the lease
+            assert cluster.skua("cat", "/" + os.path.basename(a)).stdout == bytes(4096)
+
+
 if __name__ == "__main__":
     try:
         main()
