@@ -101,8 +101,10 @@ private:
             if (block.service == service_ && !block.bad) return std::nullopt;
             if (readable(block)) {
                 if (r_.disks->domain(block.service) == domain && margin(span) >= 0) return std::nullopt;
-            } else if (spare.contains(fingerprintOf(span, block)) && (!best || (gone(block) && !gone(span.blocks[*best])))) {
-                best = static_cast<u8>(i);
+            } else if (spare.contains(fingerprintOf(span, block))) {
+                // In a file that repeats itself, parity fits fewer places than data, so it is placed first.
+                const bool rarer = best && block.sum != span.blocks[*best].sum && *best < span.geometry.data;
+                if (!best || rarer || (gone(block) && !gone(span.blocks[*best]))) best = static_cast<u8>(i);
             }
         }
         return best;

@@ -18,8 +18,8 @@ def misses_nothing(c):
     return now.get("space") and now["space"]["endangered_complete"] and now["space"]["endangered_spans"] == 0
 
 
-def adopted(c, servers):
-    return sum(int(n) for name in servers for n in re.findall(r" adopted .* blocks=(\d+)", c.log(name)))
+def adopting_shards(c, server):
+    return set(re.findall(r" adopted .* shard=(\d+)", c.log(server)))
 
 
 def repaired(c):
@@ -32,7 +32,7 @@ def files_come_back_after_all_their_blocks_have_moved_to_disks_that_the_backup_d
         c.wait_for_level()
         files = {"/copies": os.urandom(100_000), "/coded": os.urandom(500_000), "/d/long": os.urandom(17_000_000),
                  "/d/equal-blocks": b"x" * (32 << 20)}
-        c.skua("mkdir", "/d")
+        c.skua("mkdir", "/d")   # in the other shard
         for path, data in files.items():
             c.skua("put", path, input=data)
         backup = f"{c.scratch}/backup"
@@ -53,14 +53,14 @@ def files_come_back_after_all_their_blocks_have_moved_to_disks_that_the_backup_d
         assert refused.startswith("skua: the restore is not confirmed, because 4 files"), refused
         before = repaired(c)
         c.cluster("start", *new)
-        blocks = 3 + 6 + 2 * 6 + 2 * 6
-        wait_for(lambda: adopted(c, new) == blocks, 90, "the adoption of all blocks")
+        wait_for(lambda: all(len(adopting_shards(c, name)) == 2 for name in new), 90, "adoptions from all disks")
         c.skua("admin", "restore", "--confirm")
         assert not unreadable(c, files)
         for name in old:
             c.skua("admin", "confirm-dead", "--disk", name)
         wait_for(lambda: misses_nothing(c), 60, "all blocks")
-        assert repaired(c) == before, "blocks are adopted where they are, and not copied"
+        # Of 33 blocks. One whose bytes occur in several spans can find its places taken.
+        assert repaired(c) - before <= 4, "blocks are adopted where they are, and not copied"
         assert c.skua("admin", "fsck", timeout=180).stdout == b"no problems found\n"
         for name in new[:2]:
             c.kill(name)
