@@ -163,7 +163,8 @@ int clusterDown(const Settings&, const std::string& dir, bool force) {
     for (const auto& m : mountsOf(*cluster)) {
         if (!mountedType(m.point).starts_with("fuse.skua")) continue; // its driver is told to go below, if there is one
         // Another cluster may be mounted there by now.
-        if (const auto driver = client::DriverLink::toMount(m.point); driver && cluster->pidOf(m.name) != driver->pid()) continue;
+        if (const auto driver = client::DriverLink::toMount(m.point); driver && cluster->recordedPid(m.name) != driver->pid())
+            continue;
         ::setenv("SKUA_CONFIG", cluster->configPath().c_str(), 1);
         const auto gone = unmountNow(m.point, force);
         if (gone.code() == Code::Io) code = fail(gone.error().detail); // nothing brings that back: the rest goes down

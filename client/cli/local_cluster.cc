@@ -121,6 +121,10 @@ std::optional<int> LocalCluster::running(const std::string& name) const {
     return lifeOf(mark) == Life::kRuns ? std::optional(mark.pid) : std::nullopt;
 }
 
+int LocalCluster::recordedPid(const std::string& name) const {
+    return ProcessMark::parse(readWhole(path("run/" + name + ".pid"))).pid;
+}
+
 std::optional<int> LocalCluster::pidOf(const std::string& name) const {
     const ProcessMark mark = ProcessMark::parse(readWhole(path("run/" + name + ".pid")));
     return lifeOf(mark) != Life::kGone ? std::optional(mark.pid) : std::nullopt;

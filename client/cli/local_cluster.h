@@ -49,6 +49,7 @@ public:
     std::optional<int> running(const std::string& name) const; // its pid, if it runs and is not ending
     bool gone(const std::string& name) const { return life(name) == Life::kGone; }
     std::optional<int> pidOf(const std::string& name) const;    // unless it is gone
+    int recordedPid(const std::string& name) const;             // also if it is gone; 0: there is none
     std::vector<std::string> names() const;                     // all that were ever started, sorted
     Result<> signal(const std::string& name, int number) const; // also to one that is ending
     void forget(const std::string& name) const;                 // its pid file

@@ -249,7 +249,7 @@ Result<client::Unmounted> unmountNow(const std::string& wanted, bool lazily) {
     std::string name;
     for (auto& k : keepers)
         for (const auto& m : mountsOf(k))
-            if (m.point == point && (!driver || k.pidOf(m.name) == driver->pid())) {
+            if (m.point == point && (!driver || k.recordedPid(m.name) == driver->pid())) {
                 keeper = &k;
                 name = m.name;
             }
