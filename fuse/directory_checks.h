@@ -16,7 +16,7 @@ class DirectoryChecks {
 public:
     explicit DirectoryChecks(Mount& mount);
 
-    // Before `name` is made in `dir`. Stale: the kernel shall look again. NotFound: the directory was removed.
+    // Before `name` is made in `dir`. Stale: the kernel must look again. NotFound: the directory was removed.
     Task<Result<>> before(NodePtr dir, pid_t caller, std::string name);
     // After the servers have refused the name. Returns Stale if that may be why, otherwise `error`.
     Task<Error> explain(NodePtr dir, pid_t caller, std::string name, Error error);

@@ -28,7 +28,7 @@ private:
     std::map<std::pair<pid_t, std::string>, u64> until_;
 };
 
-// For a change by path. Stale: the kernel shall look again.
+// For a change by path. Stale: the kernel must look again.
 Task<Result<>> checkNames(Mount& mount, NodePtr node, pid_t caller);
 // The same for link(). Before the kernel repeats it, it looks up the new name and finds nothing, which ends other repeats.
 Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller, std::string new_name);
