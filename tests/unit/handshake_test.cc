@@ -84,10 +84,11 @@ struct Protocol : testing::Test {
     }
     Met meet(Protocols client, Protocols server) {
         return meet([&](int fd) { return openHandshake(*ring, fd, mine, to, client); },
-                    [&](int fd) { return serveHandshake(*ring, fd, theirs, {}, {}, kHandshakeLimit, server); });
+                    [&](int fd) { return serveHandshake(*ring, fd, theirs, everybody, {}, kHandshakeLimit, server); });
     }
     std::unique_ptr<Ring> ring = Ring::makeOrExit();
     const Keys keys{kCluster, keyOf(1)};
+    const Admit everybody; // A handshake keeps a reference to it.
     const Credentials mine = Credentials::client(keys, "local"), theirs = Credentials::server(keys, "shard-0");
     const Address to{"server:1"};
 };
@@ -109,7 +110,7 @@ TEST_F(Protocol, IsTheHighestThatBothSpeak) {
 
 TEST_F(Protocol, IsTwoWithAClientOfRelease2) {
     const Met met = meet([&](int fd) { return release2::openHandshake(*ring, fd, mine, to, 2); },
-                         [&](int fd) { return serveHandshake(*ring, fd, theirs, {}, {}); });
+                         [&](int fd) { return serveHandshake(*ring, fd, theirs, everybody, {}); });
     ASSERT_TRUE(met.client) << met.client.error().message();
     ASSERT_TRUE(met.server) << met.server.error().message();
     EXPECT_EQ(met.server->protocol, 2u);
@@ -118,7 +119,7 @@ TEST_F(Protocol, IsTwoWithAClientOfRelease2) {
 
 TEST_F(Protocol, IsTwoWithAServerOfRelease2) {
     const Met met = meet([&](int fd) { return openHandshake(*ring, fd, mine, to); },
-                         [&](int fd) { return release2::serveHandshake(*ring, fd, theirs, {}, {}, kHandshakeLimit); });
+                         [&](int fd) { return release2::serveHandshake(*ring, fd, theirs, everybody, {}, kHandshakeLimit); });
     ASSERT_TRUE(met.client) << met.client.error().message();
     ASSERT_TRUE(met.server) << met.server.error().message();
     EXPECT_EQ(met.client->protocol, 2u);
@@ -135,7 +136,7 @@ TEST_F(Protocol, IsRefusedByBothNumbersWhereNoneIsInCommon) {
     EXPECT_EQ(why({4, 5}, {2, 3}), "server:1: speaks protocol 2 to 3, this program speaks 4 to 5; upgrade that server");
     EXPECT_EQ(why({2, 3}, {4, 4}), "server:1: speaks protocol 4, this program speaks 2 to 3; upgrade this program");
     const Met old = meet([&](int fd) { return release2::openHandshake(*ring, fd, mine, to, 2); },
-                         [&](int fd) { return serveHandshake(*ring, fd, theirs, {}, {}, kHandshakeLimit, {4, 5}); });
+                         [&](int fd) { return serveHandshake(*ring, fd, theirs, everybody, {}, kHandshakeLimit, {4, 5}); });
     EXPECT_EQ(old.client.error().detail,
               "server:1: speaks protocol 4, this program speaks 2; use the same release on both sides");
 }
