@@ -274,7 +274,7 @@ u64 Cluster::lateOffer() {
 }
 
 bool Cluster::fellInstalling(Machine& machine) {
-    if (!world.faults.crashes || !world.random.oneIn(8)) return false;
+    if (!world.faults.crashes || (!world.random.oneIn(8) && !machine.life->rowsContradictLog())) return false;
     world.count("fault crash while a snapshot is installed");
     fell(machine);
     return true;

@@ -97,6 +97,10 @@ struct Cluster {
     bool slow = false;               // night
     Machine* without_time = nullptr; // its clock is hours off
     u64 dark = 0;                    // without power until then: nothing starts
+    struct Stranded {                // Entries for this member are lost for a while, so its rows arrive first (stranding.h).
+        GroupId group;
+        u64 store = 0, until = 0;
+    } stranded;
     const bool drifting;
     bool mixed = false, ready = false; // it began with two releases; all servers have the newest level
     u32 given_reservations = 0;        // by each shard, from the start

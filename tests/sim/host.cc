@@ -263,11 +263,16 @@ void Host::carryOut() {
 void Host::post(const raft::Effects::Frame& frame) {
     raft::PeerFrame said;
     if (!wire::decode(frame.body, said)) world_.fail("a frame for another host does not decode");
-    bool asks = false;
+    bool asks = false, lost = false;
     for (const raft::GroupMessage& m : said.messages) {
         machine_.cluster.promises.sent(world_, m, *server_, machine_.disk);
         asks = asks || std::holds_alternative<raft::AskVote>(m.body);
+        const auto* append = std::get_if<raft::Append>(&m.body);
+        const Cluster::Stranded& stranded = machine_.cluster.stranded;
+        lost |= append && !append->entries.empty() && m.group == stranded.group && m.to.store == stranded.store &&
+                world_.now() < stranded.until;
     }
+    if (lost) return;
     bool offers = false;
     for (const raft::SnapshotMessage& m : said.snapshots) offers = offers || std::holds_alternative<raft::OfferRows>(m.body);
     net::Message message;
@@ -315,6 +320,15 @@ void Host::flushFor(u64 number) {
         host.server_->rowsFlushed(host.now(), number, host.effects_);
         host.soon();
     });
+}
+
+bool Host::rowsContradictLog() const {
+    for (const auto& [group, _] : server_->appliedIndexes()) {
+        const raft::Group* g = server_->group(group);
+        const auto applied = raft::AppliedRow::get(store::Prefixed(machine_.kv, raft::prefixOf(group)), {});
+        if (g && applied && g->log().has(applied->index) && g->log().termAt(applied->index) != applied->term) return true;
+    }
+    return false;
 }
 
 void Host::rowsAreDurable() {

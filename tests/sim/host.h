@@ -82,6 +82,8 @@ public:
     bool settle(); // the machine has then all that was applied
 
     void receive(u32 from, bool from_server, net::Message message, Answer answer) override;
+    // True if some group has installed rows whose last entry differs from the entry that its log has at that index.
+    bool rowsContradictLog() const;
 
 private:
     struct Writing {

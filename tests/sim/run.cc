@@ -5,6 +5,7 @@
 #include "tests/sim/disk_faults.h"
 #include "tests/sim/editors.h"
 #include "tests/sim/lockers.h"
+#include "tests/sim/stranding.h"
 #include "tests/sim/tenants.h"
 #include "tests/sim/verify.h"
 
@@ -32,6 +33,7 @@ public:
     ~Run() {
         for (auto& w : workers_) w->end();
         if (admin_) admin_->die();
+        if (strander_) strander_->die();
         if (disks_) disks_->end();
         if (lockers_) lockers_->end();
         if (tenants_) tenants_->end();
@@ -154,6 +156,11 @@ private:
             tenants_->begin();
         }
         if (options_.seed % 4 == 0 && !options_.rush) editors_ = std::make_unique<Editors>(cluster_);
+        if (options_.seed % 8 == 7 && chaos_.crashes && cluster_.replicas == 3 && !options_.rush) {
+            strander_ = std::make_shared<ClientLife>(cluster_, ++cluster_.nodes, net::CallerLimits(), 0);
+            strander_->self = strander_;
+            strander_->tasks.spawn(strandLeader(cluster_, *strander_));
+        }
         chaosSoon();
         if (cluster_.mixed) upgradesSoon();
         if (!options_.calm) nights_ = 1 + static_cast<u32>(world_.random.below(2));
@@ -368,6 +375,7 @@ private:
         crew_.nights = false;
         world_.quiet = false;
         cluster_.night(false);
+        if (strander_) strander_->die();
         if (disks_) disks_->heal();
         if (lockers_) lockers_->end();
         if (tenants_) tenants_->end();
@@ -397,7 +405,7 @@ private:
     bool healed_ = false; // no new faults
     bool replaced_ = false;
     RunResult rush_;
-    std::shared_ptr<ClientLife> admin_;
+    std::shared_ptr<ClientLife> admin_, strander_;
     std::unique_ptr<DiskFaults> disks_;
     std::unique_ptr<Lockers> lockers_;
     std::unique_ptr<Tenants> tenants_;
@@ -435,6 +443,7 @@ const std::vector<std::string>& mustHappen() {
                                               "fault last segment of a log missing",
                                               "damaged log set aside",
                                               "fault rows lost",
+                                              "fault leader stranded",
                                               "fault rows spoilt",
                                               "fault crash while a snapshot is installed",
                                               "fault crash of a whole group",

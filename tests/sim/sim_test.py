@@ -16,8 +16,6 @@ NOT_HERE = {"probe " + p for p in ("a member goes on alone, by a human's word", 
                                    "a change waits while the rows of a backup are taken")}
 # They reach what seeds 1 to 50 miss. A change of the code can make other seeds necessary.
 CHOSEN = (100,)
-# One seed in hundreds reaches this, and none of the first 140. Long runs must see it; tests/unit/group_past_test.cc has the case.
-RARE = set() if LONG else {"probe a snapshot was installed, and the log not yet begun anew"}
 SHARING = ("a file is folded", "an editor compares its file", "a client grants a lock under its lock lease",
            "a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
            "a watched directory has changed")
@@ -42,7 +40,7 @@ def counted(output):
 
 
 def unseen(counts):
-    return [what for what in {*counts, *SHARING} if counts[what] == 0 and what not in NOT_HERE | RARE]
+    return [what for what in {*counts, *SHARING} if counts[what] == 0 and what not in NOT_HERE]
 
 
 def choose(counts):

@@ -49,6 +49,7 @@ ClientLife::ClientLife(Cluster& cluster, u32 node, net::CallerLimits limits, i64
 ClientLife::~ClientLife() { CHECK(tasks.running() == 0); }
 
 void ClientLife::die() {
+    if (dead) return;
     dead = true;
     stop.set();
     transport.close();
