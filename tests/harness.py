@@ -19,6 +19,7 @@ LONG = bool(os.environ.get("SKUA_LONG"))
 _promises = []
 if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:  # as in `make test &` of a script: what we start would never hear it
     signal.signal(signal.SIGINT, signal.default_int_handler)
+signal.signal(signal.SIGQUIT, signal.SIG_DFL)          # A shell ignores this one in the background, too.
 
 
 class Skip(Exception):
