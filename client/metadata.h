@@ -26,6 +26,8 @@ struct Owner {
     u32 uid = 0, gid = 0;
 };
 
+inline const Remover kUnknownRemover;
+
 struct Entry {
     InodeId inode;
     Wall edge; // when the name came to name it
@@ -79,11 +81,11 @@ public:
 
     // --- names -----------------------------------------------------------------------------------------
     Task<Result<Attributes>> mkdir(InodeId dir, std::string name, u32 mode, Owner owner);
-    Task<Result<>> rmdir(InodeId dir, std::string name, Remover remover = {});
+    Task<Result<>> rmdir(InodeId dir, std::string name, Remover remover = kUnknownRemover);
     Task<Result<InodeId>> unlink(InodeId dir, std::string name, InodeId expected = {}, bool hold = false);
     // The same, with the time that names the past entry.
     Task<Result<shard::Unlink::Reply>> unlinkEntry(InodeId dir, std::string name, InodeId expected = {}, bool hold = false,
-                                                   Remover remover = {});
+                                                   Remover remover = kUnknownRemover);
     // `moved` may be none (then it is looked up). The replaced inode, if there was one.
     Task<Result<InodeId>> rename(InodeId from_dir, std::string from_name, InodeId to_dir, std::string to_name, InodeId moved,
                                  RenameFlags flags = {});

@@ -14,6 +14,7 @@ ALL_CORE = set(CORE)
 ROLES = {"registry", "shard", "cdc", "blocks"}
 MAY = dict(CORE, raft=ALL_CORE, registry=ALL_CORE | {"raft"}, shard=ALL_CORE | {"raft"}, cdc=ALL_CORE | {"raft"}, blocks=set(ALL_CORE),
            client=set(ALL_CORE), **{"client/cli": ALL_CORE | {"client"}, "fuse": ALL_CORE | {"client"}})
+WITHOUT_DESTRUCTOR = {"InodeId", "Protocols", "RenameFlags"}
 MAX_LINES, MAX_MESSAGES = 700, 1000       # a messages.h is a list of declarations, read by looking up
 
 
@@ -96,6 +97,14 @@ def check_co_await(s, complain):
                 break
 
 
+def check_default_arguments(s, complain):
+    """A default argument is built in the caller's co_await statement, where g++ 12 destroys an aggregate twice."""
+    for function in re.finditer(r"\bTask<[^;{}()]*\((?:[^;{}]|\{\})*?\)\s*[;{]", s):
+        for m in re.finditer(r"[(,]\s*(\w+) \w+ = \{\}", function[0]):
+            if m[1] not in WITHOUT_DESTRUCTOR:
+                complain(function.start(), f"{m[1]} is built in braces as a default argument of a coroutine; use a named constant")
+
+
 def main():
     found = 0
     for path in files():
@@ -110,6 +119,7 @@ def main():
         code = blanked(text)
         if not path.startswith("tests/unit"):
             check_co_await(code, complain)
+            check_default_arguments(code, complain)
         lines = text.count("\n")
         if lines > (MAX_MESSAGES if path.endswith("/messages.h") else MAX_LINES):
             complain(len(text), f"{lines} lines: is there a second idea in it?")
