@@ -59,17 +59,12 @@ LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lcrypto -lspdlog -lfmt -lcpp-htt
 LIBS := $(LIBS_CORE) $(if $(SAN),,-ljemalloc)
 
 # --- what is built from what --------------------------------------------------------------------------
-# A program is its main file and the libraries of the folders it may know (tests/include_test.py checks).
-sources = $(sort $(filter-out %/main.cc,$(wildcard $(addsuffix /*.cc,$(1)))))
-LIB_core     := $(call sources,core/base core/wire core/async core/net core/store core/data)
-LIB_raft     := $(call sources,raft)
-LIB_registry := $(call sources,registry registry/ops)
-LIB_shard    := $(call sources,shard shard/ops)
-LIB_cdc      := $(call sources,cdc cdc/ops)
-LIB_blocks   := $(call sources,blocks blocks/ops)
-LIB_client   := $(call sources,client)
-LIB_cli      := $(call sources,client/cli client/cli/setup)
-LIB_fuse     := $(call sources,fuse fuse/requests)
+# A program is its main file and the libraries of the folders it may know (tests/lint.py checks).
+sources = $(sort $(filter-out %/main.cc,$(shell find $(1) -name '*.cc')))
+$(foreach l,core raft registry shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
+LIB_cli    := $(call sources,client/cli)
+LIB_client := $(filter-out $(LIB_cli),$(call sources,client))
+LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
 LIBRARIES := core raft registry shard cdc blocks client cli fuse
 
 PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse
@@ -94,25 +89,24 @@ all: $(BINARIES) compile_commands.json
 
 objects = $(patsubst %.cc,$(O)/obj/%.o,$(1))
 ifneq ($(JOIN),)
-# build/joined/units.mk names the compilation units of each folder; make reads it anew when sources come or go.
+# build/joined/units.mk names the compilation units of each library; make reads it anew when sources come or go.
 JOINED := build/joined
-JOINED_SOURCES := $(foreach l,$(LIBRARIES),$(LIB_$(l))) $(sort $(wildcard tests/sim/*.cc))
+JOINED_SOURCES := $(foreach l,$(LIBRARIES) sim,$(LIB_$(l)))
 $(JOINED)/units.mk: tools/join.py $(JOINED_SOURCES) $(sort $(dir $(JOINED_SOURCES))) | deps-quick
-	@python3 tools/join.py $(JOINED) $(JOINED_SOURCES) && touch $@
+	@python3 tools/join.py $(JOINED) $(foreach l,$(LIBRARIES) sim,$(l): $(LIB_$(l))) && touch $@
 -include $(JOINED)/units.mk
 # What a library is made of: a source that is gone is in none of them.
-unitLists = $(foreach d,$(sort $(dir $(1))),$(JOINED)/$(subst /,-,$(patsubst %/,%,$(d))).list)
-unitsOf = $(foreach d,$(sort $(dir $(1))),$(UNITS_$(subst /,-,$(patsubst %/,%,$(d)))))
-libraryObjects = $(patsubst %,$(O)/joined/%.o,$(call unitsOf,$(1)))
+unitList = $(JOINED)/$(1).list
+libraryObjects = $(patsubst %,$(O)/joined/%.o,$(UNITS_$(1)))
 $(O)/joined/%.o: $(JOINED)/%.cc | deps-quick
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  CXX $*")
 	$(Q)$(CCACHE) $(CXX) $(CPPFLAGS) $(CXXFLAGS) -c $< -o $@
 else
-libraryObjects = $(objects)
+libraryObjects = $(call objects,$(LIB_$(1)))
 endif
 define library
-$(O)/lib$(1).a: $$(call libraryObjects,$$(LIB_$(1))) $$(call unitLists,$$(LIB_$(1)))
+$(O)/lib$(1).a: $$(call libraryObjects,$(1)) $$(call unitList,$(1))
 endef
 $(foreach l,$(LIBRARIES),$(eval $(call library,$(l))))
 $(O)/lib%.a:

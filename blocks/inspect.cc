@@ -1,8 +1,8 @@
 #include <cstdio>
 #include <filesystem>
-#include "blocks/disk.h"
-#include "blocks/invariants.h"
-#include "blocks/store.h"
+#include "blocks/store/disk.h"
+#include "blocks/store/invariants.h"
+#include "blocks/store/store.h"
 #include "blocks/tools.h"
 #include "core/base/config.h"
 #include "core/base/log.h"

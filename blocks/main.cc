@@ -6,11 +6,11 @@
 #include <sys/stat.h>
 #include <cstdio>
 #include <cstdlib>
-#include "blocks/disk_opener.h"
-#include "blocks/membership.h"
 #include "blocks/observed.h"
 #include "blocks/service.h"
+#include "blocks/store/disk_opener.h"
 #include "blocks/tools.h"
+#include "blocks/work/membership.h"
 #include "core/async/signals.h"
 #include "core/base/config.h"
 #include "core/base/descriptors.h"

@@ -12,11 +12,11 @@
 #include <memory>
 #include <string>
 #include <vector>
-#include "blocks/adopter.h"
-#include "blocks/background.h"
-#include "blocks/disk.h"
 #include "blocks/messages.h"
-#include "blocks/store.h"
+#include "blocks/store/disk.h"
+#include "blocks/store/store.h"
+#include "blocks/work/adopter.h"
+#include "blocks/work/background.h"
 #include "core/net/keys.h"
 #include "core/net/server.h"
 #include "registry/messages.h"

@@ -1,7 +1,7 @@
 // skua-cdc: flags, then run.
 #include "cdc/with_backup.h"
 #include "core/wire/level.h"
-#include "raft/shell.h"
+#include "raft/process/shell.h"
 
 using namespace skua;
 

@@ -1,7 +1,7 @@
 #include "cdc/with_backup.h"
 
 #include <algorithm>
-#include "raft/with_backup.h"
+#include "raft/replica/with_backup.h"
 
 namespace skua::cdc {
 

@@ -1,4 +1,4 @@
-// The coordinator's machine as skua-cdc runs it: with backup and restore (raft/with_backup.h).
+// The coordinator's machine as skua-cdc runs it: with backup and restore (raft/replica/with_backup.h).
 #pragma once
 
 #include <memory>

@@ -1,6 +1,6 @@
 #include "client/client.h"
 
-#include "client/mend.h"
+#include "client/data/mend.h"
 #include "core/base/log.h"
 
 namespace skua::client {

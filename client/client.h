@@ -11,12 +11,12 @@
 
 #include <string>
 #include <vector>
-#include "client/claims.h"
-#include "client/cluster.h"
-#include "client/folds.h"
-#include "client/metadata.h"
-#include "client/services.h"
-#include "client/space_wait.h"
+#include "client/data/folds.h"
+#include "client/map/cluster.h"
+#include "client/map/services.h"
+#include "client/meta/metadata.h"
+#include "client/space/claims.h"
+#include "client/space/space_wait.h"
 
 namespace skua {
 class Offload;

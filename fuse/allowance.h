@@ -7,8 +7,8 @@
 
 #include <map>
 #include <set>
-#include "client/ranges.h"
-#include "client/space.h"
+#include "client/data/ranges.h"
+#include "client/space/space.h"
 #include "fuse/nodes.h"
 
 namespace skua::fuse {

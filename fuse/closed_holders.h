@@ -2,7 +2,7 @@
 //
 // flock() and F_OFD_SETLK locks end with RELEASE, which the kernel queues during the last close() and does not wait for. FLUSH
 // comes with every close(), but does not say whether it is the last one. So before a refusal, the holder's mount lets queued
-// RELEASEs arrive and finishes them. Other mounts ask for that through the shard (shard/lock_questions.h).
+// RELEASEs arrive and finishes them. Other mounts ask for that through the shard (shard/sharing/lock_questions.h).
 //
 // Only RELEASE ends such a lock. If the waiting ends too early, the result is a refusal, never a second holder.
 #pragma once

@@ -14,8 +14,8 @@
 #include <optional>
 #include <utility>
 #include <vector>
-#include "client/edit.h"
-#include "client/reader.h"
+#include "client/data/edit.h"
+#include "client/data/reader.h"
 #include "fuse/memory.h"
 #include "fuse/stream.h"
 
@@ -46,7 +46,7 @@ public:
     bool heard(const Attributes& now);
     // The base is known afterwards.
     Task<Result<>> ensureBase();
-    // Together `length`, or up to the end. `gone`: nobody wants them any more (client/reader.h); outlives the call.
+    // Together `length`, or up to the end. `gone`: nobody wants them any more (client/data/reader.h); outlives the call.
     Task<Result<std::vector<Buffer>>> read(u64 offset, u64 length, const client::FileReader::Gone* gone = nullptr);
     Task<Result<u64>> seek(u64 offset, bool data);
     void idle(); // lets go of what was read ahead

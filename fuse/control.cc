@@ -5,7 +5,7 @@
 #include <unistd.h>
 #include <cerrno>
 #include <cstring>
-#include "client/driver_link.h"
+#include "client/mounts/driver_link.h"
 #include "core/base/log.h"
 #include "fuse/leaving.h"
 #include "fuse/mount.h"

@@ -1,4 +1,5 @@
-// Control: tells `umount` when the closed files are committed, and which are lost. client/driver_link.h describes the protocol.
+// Control: tells `umount` when the closed files are committed, and which are lost. client/mounts/driver_link.h describes the
+// protocol.
 //
 // Only root and the driver's own user get answers, because these name files. If the socket cannot be made, the mount works
 // without it, and the log says so.

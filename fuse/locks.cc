@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include "core/base/log.h"
-#include "fuse/callers.h"
+#include "fuse/kernel/callers.h"
 #include "fuse/mount.h"
 
 namespace skua::fuse {

@@ -1,6 +1,6 @@
 // Locks on files that programs of this mount ask for: flock() and fcntl() (core/data/file_locks.h). The file's shard decides, for
-// the programs of all mounts (client/file_locks.h). Files that no shard knows are decided here, and all files while the cluster's
-// level is below 4.
+// the programs of all mounts (client/meta/file_locks.h). Files that no shard knows are decided here, and all files while the
+// cluster's level is below 4.
 //
 // Before a lock is set or released, what was written here is committed: who gets a lock sees all that was written under earlier
 // ones. See unlocking.h for mappings and other files, Caches::catchUp() for the next holder's side, and closed_holders.h for

@@ -20,20 +20,20 @@
 #include <filesystem>
 #include <fstream>
 #include <thread>
-#include "client/mount_table.h"
+#include "client/mounts/mount_table.h"
+#include "client/mounts/remount.h"
 #include "client/process.h"
-#include "client/remount.h"
 #include "core/async/signals.h"
 #include "core/base/config.h"
 #include "core/base/flags.h"
 #include "core/base/log.h"
 #include "core/base/version.h"
+#include "fuse/cache/page_drops.h"
 #include "fuse/control.h"
-#include "fuse/guard.h"
+#include "fuse/kernel/guard.h"
+#include "fuse/kernel/operations.h"
 #include "fuse/metrics.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
-#include "fuse/page_drops.h"
 #include "fuse/system_mount.h"
 #include "fuse/waiting.h"
 

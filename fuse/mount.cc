@@ -2,17 +2,17 @@
 
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include "client/file_time.h"
+#include "client/vfs/paths/file_time.h"
 #include "core/base/log.h"
 #include "core/base/version.h"
-#include "fuse/callers.h"
+#include "fuse/kernel/callers.h"
 
 namespace skua::fuse {
 
 namespace {
 constexpr u64 kLookAgain = 50 * kMillisecond; // at callers that were interrupted
 constexpr u64 kHoldEvery = 10 * kMinute;
-constexpr u64 kHoldSoon = 20 * kSecond;        // when space is short, removed files stay for only a minute (shard/reclaim.h)
+constexpr u64 kHoldSoon = 20 * kSecond; // when space is short, removed files stay for only a minute (shard/space/reclaim.h)
 constexpr u64 kAccessTimesGrace = 2 * kSecond; // in the end
 constexpr u64 kSoon = 700 * kMillisecond;
 constexpr u64 kSpaceEvery = kMinute;

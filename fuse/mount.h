@@ -10,21 +10,21 @@
 #include "client/client.h"
 #include "fuse/access_times.h"
 #include "fuse/allowance.h"
-#include "fuse/caches.h"
+#include "fuse/cache/caches.h"
+#include "fuse/cache/directory_checks.h"
+#include "fuse/cache/names.h"
+#include "fuse/cache/unlocking.h"
 #include "fuse/closed_holders.h"
 #include "fuse/closes.h"
-#include "fuse/directory_checks.h"
 #include "fuse/directory_holds.h"
-#include "fuse/handles.h"
+#include "fuse/kernel/request.h"
 #include "fuse/locks.h"
 #include "fuse/losses.h"
 #include "fuse/memory.h"
-#include "fuse/names.h"
 #include "fuse/nodes.h"
 #include "fuse/options.h"
 #include "fuse/permissions.h"
-#include "fuse/request.h"
-#include "fuse/unlocking.h"
+#include "fuse/requests/handles.h"
 
 namespace skua::fuse {
 
@@ -113,7 +113,7 @@ public:
     // With the lock. Afterwards everybody sees what was written; the error also stays in node->failed.
     Task<Result<>> publishLocked(NodePtr node);
     Task<Result<>> publish(NodePtr node); // after files that were closed earlier
-    // The same, and it waits for what was decided under leases (client/leases.h), which publish() may leave for later.
+    // The same, and it waits for what was decided under leases (client/meta/leases.h), which publish() may leave for later.
     Task<Result<>> makeDurable(NodePtr node);
     // Chooses the ctime that the next commit gives the file, and shows it from now on.
     void fixChangeTime(Node& node);

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <functional>
 #include <map>
-#include "client/remount.h"
+#include "client/mounts/remount.h"
 #include "core/base/config.h"
 #include "core/base/spelling.h"
 #include "core/base/values.h"

@@ -1,7 +1,7 @@
 #include "fuse/permissions.h"
 
 #include <sys/stat.h>
-#include "fuse/callers.h"
+#include "fuse/kernel/callers.h"
 #include "fuse/mount.h"
 
 namespace skua::fuse {

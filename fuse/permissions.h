@@ -1,9 +1,10 @@
-// Permissions: the ACLs of nodes (client/acl.h), and what a new inode inherits from its directory. The kernel enforces them.
+// Permissions: the ACLs of nodes (client/vfs/paths/acl.h), and what a new inode inherits from its directory. The kernel enforces
+// them.
 #pragma once
 
-#include "client/access.h"
+#include "client/vfs/paths/access.h"
+#include "fuse/kernel/request.h"
 #include "fuse/nodes.h"
-#include "fuse/request.h"
 
 namespace skua::fuse {
 

@@ -1,8 +1,8 @@
 #include "fuse/privileges.h"
 
 #include <sys/stat.h>
-#include "client/privileges.h"
-#include "fuse/callers.h"
+#include "client/vfs/paths/privileges.h"
+#include "fuse/kernel/callers.h"
 #include "fuse/mount.h"
 
 namespace skua::fuse {

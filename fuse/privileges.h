@@ -6,8 +6,8 @@
 // its own for a second.
 #pragma once
 
+#include "fuse/kernel/request.h"
 #include "fuse/nodes.h"
-#include "fuse/request.h"
 
 namespace skua::fuse {
 

@@ -440,7 +440,7 @@ bool Mount::beginAnew(const NodePtr& node, Code refusal, int attempt) {
     if (attempt >= kRenewals || !node->content->stream()) return false;
     if (refusal == Code::Expired) {
         renewIds(node, node->content->stream()->id().from->shard);
-    } else if (refusal == Code::Stale) { // their disks are lost (client/mend.h), but the bytes may still be in memory
+    } else if (refusal == Code::Stale) { // their disks are lost (client/data/mend.h), but the bytes may still be in memory
         node->content->resetStream();
         node->contentUsed = true;
     }

@@ -4,7 +4,7 @@
 #include <cstring>
 #include <map>
 #include <utility>
-#include "client/reader.h"
+#include "client/data/reader.h"
 #include "core/data/geometry.h"
 
 namespace skua::fuse {

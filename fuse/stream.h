@@ -13,7 +13,7 @@
 
 #include <memory>
 #include <vector>
-#include "client/writer.h"
+#include "client/data/writer.h"
 #include "fuse/overlay.h"
 
 namespace skua::fuse {

@@ -10,9 +10,9 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
-#include "client/mount_table.h"
-#include "client/remount.h"
-#include "client/unmount.h"
+#include "client/mounts/mount_table.h"
+#include "client/mounts/remount.h"
+#include "client/mounts/unmount.h"
 #include "core/base/config.h"
 #include "fuse/options.h"
 

@@ -36,7 +36,7 @@ std::string sourceOption(const std::string& shown);
 bool alreadyMounted(const std::string& shown, const std::string& point);
 // For -s: the options that are understood. The others are named on stderr.
 std::vector<std::string> understoodOptions(const std::vector<std::string>& options);
-// Makes sure that umount(8) will call umount.fuse.skua (client/mount_table.h).
+// Makes sure that umount(8) will call umount.fuse.skua (client/mounts/mount_table.h).
 void announceMount(const std::string& shown, const std::string& point, const std::vector<std::string>& options, bool by_mount);
 
 // The main function of umount.fuse.skua.

@@ -58,7 +58,7 @@ struct GroupStatus {
     std::vector<u64> shut_out; // stores that the group has left behind (RecoverGroup)
     FIELDS(group, leading, term, last, committed, applied, flushed, age, trouble, last_term, voters, shut_out)
 };
-// Since the process started (raft/admission.h).
+// Since the process started (raft/host/admission.h).
 struct RequestCounts {
     u64 admitted = 0;
     u64 refused = 0; // Busy, before they were looked at

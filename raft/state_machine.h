@@ -1,4 +1,4 @@
-// StateMachine: what a replicated service is to its host (raft/server.h). Pure: it sees its arguments
+// StateMachine: what a replicated service is to its host (raft/host/server.h). Pure: it sees its arguments
 // and nothing else, so replicas cannot drift and the simulator runs the same code.
 //
 //   a request comes ──classify──► kQuery     query(), on a leader that may read; nothing is logged

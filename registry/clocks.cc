@@ -1,7 +1,7 @@
 // Wrong clocks, by the heartbeats of all processes: they refuse nobody, but `skua status` names them.
 #include <fmt/format.h>
 #include <algorithm>
-#include "raft/moment.h"
+#include "raft/consensus/moment.h"
 #include "registry/ops/apply.h"
 #include "registry/state.h"
 

@@ -6,7 +6,7 @@
 #include "core/data/geometry.h"
 #include "core/net/monitor.h"
 #include "core/wire/level.h"
-#include "raft/shell.h"
+#include "raft/process/shell.h"
 #include "registry/page.h"
 #include "registry/watch.h"
 #include "registry/with_backup.h"

@@ -337,7 +337,8 @@ inline raft::Format formatOfRegistry(RegistryConfig config, const std::map<std::
     return format;
 }
 
-// What each metadata server keeps in its folder (raft/map_file.h), so that a registry that is lost completely can be made anew.
+// What each metadata server keeps in its folder (raft/process/map_file.h), so that a registry that is lost completely can be made
+// anew.
 inline constexpr const char* kMapFile = "skua map"; // core/data/summed_file.h
 struct KnownCluster {
     u32 level = kOldestLevel; // of the folder

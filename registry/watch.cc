@@ -5,7 +5,7 @@
 #include "core/base/config.h"
 #include "core/net/keys.h"
 #include "core/net/pool.h"
-#include "raft/directory.h"
+#include "raft/process/directory.h"
 #include "shard/messages.h"
 
 namespace skua::registry {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <map>
-#include "raft/with_backup.h"
+#include "raft/replica/with_backup.h"
 #include "registry/ops/apply.h"
 
 namespace skua::registry {

@@ -1,4 +1,4 @@
-// The registry's machine as skua-registry runs it: with backup and restore (raft/with_backup.h).
+// The registry's machine as skua-registry runs it: with backup and restore (raft/replica/with_backup.h).
 #pragma once
 
 #include <memory>

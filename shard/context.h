@@ -4,7 +4,7 @@
 
 #include "core/net/keys.h"
 #include "raft/state_machine.h"
-#include "shard/disks.h"
+#include "shard/repair/disks.h"
 #include "shard/schema.h"
 
 namespace skua::shard {

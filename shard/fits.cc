@@ -2,7 +2,7 @@
 // blocks, stand in the order of wall time. A command that would write among those that the wrong clock made gets the group's own
 // time instead, which is behind all of them.
 #include <algorithm>
-#include "shard/entries.h"
+#include "shard/names/entries.h"
 #include "shard/state.h"
 
 namespace skua::shard {

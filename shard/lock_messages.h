@@ -1,4 +1,4 @@
-// Locks of files between clients (shard/locks.h). Parts of shard::Request (messages.h).
+// Locks of files between clients (shard/sharing/locks.h). Parts of shard::Request (messages.h).
 #pragma once
 
 #include <optional>
@@ -45,7 +45,7 @@ struct KeepLocks {
 };
 
 // Before a refusal: the shard asks the mounts whose locks forbid `wanted` whether their files are still open
-// (shard/lock_questions.h). The sender repeats this request until the reply has no question.
+// (shard/sharing/lock_questions.h). The sender repeats this request until the reply has no question.
 struct AskHolders {
     MESSAGE(34, AskHolders)
     InodeId inode;

@@ -1,6 +1,6 @@
 // skua-shard: flags, then run.
 #include "core/wire/level.h"
-#include "raft/shell.h"
+#include "raft/process/shell.h"
 #include "shard/with_backup.h"
 
 using namespace skua;

@@ -250,7 +250,8 @@ struct MakeDirHere {
     ReservationId reservation;
     InodeId inode;
     u32 mode = 0, uid = 0, gid = 0;
-    // The token of the session that wants a lease on it (shard/leases.h), or 0. The value of `inode` begins a new session.
+    // The token of the session that wants a lease on it (shard/sharing/leases.h), or 0. The value of `inode` begins a new
+    // session.
     u64 lease = 0;
     FIELDS(dir, name, reservation, inode, mode, uid, gid, lease)
     struct Reply {
@@ -443,7 +444,7 @@ struct Notice {
     FIELDS(kind, inode, name, target)
     friend auto operator<=>(const Notice&, const Notice&) = default;
 };
-// A long poll for changes of what this client has looked at (shard/watchers.h).
+// A long poll for changes of what this client has looked at (shard/sharing/watchers.h).
 struct Watch {
     MESSAGE(27, Watch)
     u64 cursor = 0; // from the last reply; 0 at first

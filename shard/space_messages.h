@@ -7,7 +7,7 @@
 
 namespace skua::shard {
 
-// --- quotas (shard/quotas.h) ---------------------------------------------------------------------------
+// --- quotas (shard/space/quotas.h) ---------------------------------------------------------------------------
 
 struct Amount {
     u64 bytes = 0, inodes = 0;
@@ -84,7 +84,7 @@ struct GetClaims {
     };
 };
 
-// --- space that waits to be freed (shard/reclaim.h) ----------------------------------------------------
+// --- space that waits to be freed (shard/space/reclaim.h) ----------------------------------------------------
 
 struct GetWaiting {
     MESSAGE(30, GetWaiting)

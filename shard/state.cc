@@ -5,14 +5,14 @@
 #include "core/data/generation.h"
 #include "core/net/rights.h"
 #include "core/wire/level.h"
-#include "raft/backup.h"
-#include "raft/levels.h"
-#include "shard/expiry.h"
-#include "shard/inodes.h"
-#include "shard/leases.h"
+#include "raft/consensus/levels.h"
+#include "raft/replica/backup.h"
+#include "shard/content/patches.h"
+#include "shard/names/expiry.h"
+#include "shard/names/inodes.h"
+#include "shard/names/outbox.h"
 #include "shard/ops/apply.h"
-#include "shard/outbox.h"
-#include "shard/patches.h"
+#include "shard/sharing/leases.h"
 
 namespace skua::shard {
 

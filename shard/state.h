@@ -12,17 +12,17 @@
 #include <utility>
 #include "core/net/keys.h"
 #include "raft/state_machine.h"
-#include "shard/disks.h"
-#include "shard/expiry.h"
-#include "shard/lock_questions.h"
-#include "shard/locks.h"
-#include "shard/quotas.h"
-#include "shard/reclaim.h"
-#include "shard/repairs.h"
-#include "shard/root_scheme.h"
+#include "shard/names/expiry.h"
+#include "shard/names/root_scheme.h"
+#include "shard/repair/disks.h"
+#include "shard/repair/repairs.h"
 #include "shard/schema.h"
-#include "shard/watchers.h"
-#include "shard/writers.h"
+#include "shard/sharing/lock_questions.h"
+#include "shard/sharing/locks.h"
+#include "shard/sharing/watchers.h"
+#include "shard/sharing/writers.h"
+#include "shard/space/quotas.h"
+#include "shard/space/reclaim.h"
 
 namespace skua::shard {
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include "core/data/generation.h"
-#include "raft/with_backup.h"
-#include "shard/leases.h"
-#include "shard/reservations.h"
+#include "raft/replica/with_backup.h"
+#include "shard/content/reservations.h"
+#include "shard/sharing/leases.h"
 
 namespace skua::shard {
 

@@ -1,4 +1,4 @@
-// The shard's machine as skua-shard runs it: with backup and restore (raft/with_backup.h).
+// The shard's machine as skua-shard runs it: with backup and restore (raft/replica/with_backup.h).
 #pragma once
 
 #include <memory>

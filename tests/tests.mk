@@ -1,27 +1,29 @@
 # Tests: how they are built and run. Included by the Makefile.
 #
-# tests/unit/X_test.cc   GoogleTest, one binary each           tests/fuzz/X_fuzz.cc   libFuzzer, clang only
+# tests/unit/*/X_test.cc GoogleTest, one binary each           tests/fuzz/X_fuzz.cc   libFuzzer, clang only
 # tests/sim              the simulator                          tests/bench/X_bench.cc Google Benchmark
 # tests/model            SPIN models
 # tests/*/X_test.py      Python, against the tree or real processes (tests/harness.py)
 # tests/upgrade          the previous release beside this tree (make test-long)
-UNIT_TESTS := $(patsubst tests/unit/%.cc,$(O)/tests/unit/%,$(wildcard tests/unit/*_test.cc))
-# What several unit tests share is compiled once: sources beside them that are no tests.
+UNIT_SOURCES := $(sort $(shell find tests/unit -name '*_test.cc'))
+unitProgram = $(O)/tests/unit/$(basename $(notdir $(1)))
+UNIT_TESTS := $(foreach s,$(UNIT_SOURCES),$(call unitProgram,$(s)))
+$(foreach s,$(UNIT_SOURCES),$(eval $(call unitProgram,$(s)): $(call objects,$(s))))
+# What several unit tests share is compiled once.
 TEST_SUPPORT := $(O)/tests/libsupport.a
-$(TEST_SUPPORT): $(call objects,$(filter-out %_test.cc,$(wildcard tests/unit/*.cc)))
+$(TEST_SUPPORT): $(call objects,$(wildcard tests/unit/support/*.cc))
 	@mkdir -p $(@D)
 	$(Q)rm -f $@ && ar rcs $@ $^
-SIM_SOURCES := $(sort $(wildcard tests/sim/*.cc))
 SIM := $(if $(wildcard tests/sim/main.cc),$(O)/tests/skua-sim)
 TOOLS := $(patsubst tests/tools/%.cc,$(O)/tests/%,$(wildcard tests/tools/*.cc))
 ALL_LIBS := $(foreach l,fuse cli client blocks shard cdc registry raft core,$(O)/lib$(l).a)
 SUITES ?=
 
-$(O)/tests/unit/%: $(O)/obj/tests/unit/%.o $(TEST_SUPPORT) $(ALL_LIBS)
+$(UNIT_TESTS): $(TEST_SUPPORT) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -o $@ $< $(TEST_SUPPORT) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group -lfuse3 -lgtest -lgtest_main $(LIBS)
-$(O)/tests/skua-sim: $(call libraryObjects,$(SIM_SOURCES)) $(ALL_LIBS)
+	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) $(TEST_SUPPORT) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group -lfuse3 -lgtest -lgtest_main $(LIBS)
+$(O)/tests/skua-sim: $(call libraryObjects,sim) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
 	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group $(LIBS)

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
-"""Joins the sources of each folder into a few compilation units: headers are read once for all of them, and a build from
+"""Joins the sources of each library into a few compilation units: headers are read once for all of them, and a build from
 nothing takes half the time.
 
-    tools/join.py OUT FILE...      writes OUT/FOLDER-N.cc, OUT/FOLDER.list (what is in them) and OUT/units.mk (UNITS_FOLDER := ...),
-                                   where they have changed
+    tools/join.py OUT NAME: FILE... NAME: FILE...
+
+It writes OUT/NAME-N.cc, OUT/NAME.list (what is in them) and OUT/units.mk (UNITS_NAME := ...), where they have changed.
 
 Files of one unit share their unnamed namespaces. Two files are joined only if neither uses a name that the other one defines
 there; what this reading of the text overlooks is a compiler error, and is mended by another name. A file that includes the
@@ -104,21 +105,25 @@ def joined(files: list[str]) -> list[Unit]:
 
 
 def main() -> None:
-    out, files = sys.argv[1], sys.argv[2:]
-    folders: dict[str, list[str]] = {}
-    for path in files:
-        folders.setdefault(os.path.dirname(path), []).append(path)
+    out = sys.argv[1]
+    libraries: dict[str, list[str]] = {}
+    members: list[str] = []
+    for word in sys.argv[2:]:
+        if word.endswith(":"):
+            members = libraries[word[:-1]] = []
+        else:
+            members.append(word)
     make = ""
-    for folder, members in folders.items():
+    for library, members in libraries.items():
         names = []
         listed = ""
         for n, unit in enumerate(joined(members)):
-            name = f"{folder.replace('/', '-')}-{n}"
+            name = f"{library}-{n}"
             names.append(name)
             listed += f"{name}: {' '.join(unit.files)}\n"
             write_if_changed(f"{out}/{name}.cc", "".join(f'#include "{path}"\n' for path in unit.files))
-        write_if_changed(f"{out}/{folder.replace('/', '-')}.list", listed)
-        make += f"UNITS_{folder.replace('/', '-')} := {' '.join(names)}\n"
+        write_if_changed(f"{out}/{library}.list", listed)
+        make += f"UNITS_{library} := {' '.join(names)}\n"
     write_if_changed(f"{out}/units.mk", make)
 
 

@@ -15,8 +15,8 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
-#include "client/files.h"
 #include "client/process.h"
+#include "client/vfs/paths/files.h"
 #include "core/base/flags.h"
 #include "core/base/values.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <string>
-#include "client/access.h"
+#include "client/vfs/paths/access.h"
 #include "core/base/result.h"
 
 namespace skua::cli {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <cstdio>
 #include <ctime>
-#include "client/file_time.h"
+#include "client/vfs/paths/file_time.h"
 
 namespace skua::cli {
 

@@ -21,7 +21,7 @@ inline constexpr u64 kLockToEnd = ~u64{0}; // however long the file becomes
 
 struct FileLock {
     ClientId client;
-    Age session;   // of that client, in the shard that keeps the lock (shard/locks.h)
+    Age session;   // of that client, in the shard that keeps the lock (shard/sharing/locks.h)
     u64 owner = 0; // a process or an open file of that client
     LockKind kind{};
     LockType type{};

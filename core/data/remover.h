@@ -1,5 +1,5 @@
 // Remover: the process that removes a name. A shard keeps it with the past version, so that `skua undelete -r` can tell the
-// removal of a tree from what other programs removed just before (client/removal.h).
+// removal of a tree from what other programs removed just before (client/tree/removal.h).
 #pragma once
 
 #include <string>

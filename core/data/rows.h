@@ -104,7 +104,7 @@ struct SpanRecord {
     }
 };
 
-// Bytes of a file that its shard keeps, and that hide what the spans have there (shard/patches.h).
+// Bytes of a file that its shard keeps, and that hide what the spans have there (shard/content/patches.h).
 struct Patch {
     u64 offset = 0; // in the file
     Bytes bytes;

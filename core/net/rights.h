@@ -2,7 +2,7 @@
 //
 // Each role lists those requests (clientsMayAsk() of registry/, shard/, cdc/; blocks/service.cc). Everything else changes the
 // cluster or speaks for a server, and needs the cluster's key: also a request that is added later, until somebody lists it.
-// Groups are checked in one place, raft/server.cc:arrive, before a request is read, logged or answered.
+// Groups are checked in one place, raft/host/server.cc:arrive, before a request is read, logged or answered.
 #pragma once
 
 #include <string_view>

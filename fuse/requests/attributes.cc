@@ -2,9 +2,9 @@
 // it, so it is committed at once; one set on an open file waits like what is written.
 #include <sys/stat.h>
 #include <algorithm>
-#include "client/file_time.h"
+#include "client/vfs/paths/file_time.h"
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 #include "fuse/privileges.h"
 
 namespace skua::fuse {

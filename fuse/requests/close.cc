@@ -5,9 +5,9 @@
 // still empty waits while the process has another descriptor of it: a shell's `>f` opens, dups and closes
 // before anything is written. RELEASE commits the rest.
 #include "core/base/log.h"
-#include "fuse/callers.h"
+#include "fuse/kernel/callers.h"
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 
 namespace skua::fuse {
 

@@ -2,8 +2,8 @@
 #include <linux/falloc.h>
 #include <unistd.h>
 #include <cstring>
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 #include "fuse/privileges.h"
 
 namespace skua::fuse {
@@ -48,7 +48,7 @@ u64 bytesToStore(const Content& content, const Bytes& what) {
 }
 
 // Whether the write only replaces uncommitted bytes, or repeats what the file has. A commit on full disks leaves out unchanged
-// pages (client/edit.cc), so a rollback of any size needs no space.
+// pages (client/data/edit.cc), so a rollback of any size needs no space.
 Task<bool> needsNoMoreSpace(const Request& request, std::shared_ptr<Content> content, Bytes what) {
     const u64 end = what.offset + what.bytes.size();
     if (content->noBase() || !content->committed() || end > content->committed()->size) co_return false;

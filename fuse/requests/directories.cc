@@ -1,8 +1,8 @@
 // OPENDIR, READDIR, READDIRPLUS, RELEASEDIR, FSYNCDIR: names, ours first (handles.h), then the shard's.
 #include <sys/stat.h>
 #include <algorithm>
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 #include "fuse/whiteout.h"
 
 namespace skua::fuse {

@@ -3,8 +3,8 @@
 #include "fuse/locks.h"
 #include <sys/file.h>
 #include <algorithm>
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 
 namespace skua::fuse {
 

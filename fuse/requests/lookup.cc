@@ -1,6 +1,6 @@
 // LOOKUP, FORGET: what a name is, and that the kernel remembers it.
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 
 namespace skua::fuse {
 

@@ -1,7 +1,7 @@
 // LOOKUP of "." and "..": file handles (NFS exports, open_by_handle_at) name an inode by its number, which is its InodeId. It
 // may be one that the kernel, or this mount, has never seen by name.
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 
 namespace skua::fuse {
 

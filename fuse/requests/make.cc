@@ -1,7 +1,7 @@
 // MKDIR, SYMLINK, MKNOD, LINK: new names that the servers make at once, and READLINK.
 #include <sys/stat.h>
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 
 namespace skua::fuse {
 

@@ -1,7 +1,7 @@
 // CREATE, OPEN. A plain create is ours alone until it is committed; O_EXCL is decided now, by the shard or under a lease.
 #include <sys/stat.h>
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 #include "fuse/privileges.h"
 
 namespace skua::fuse {

@@ -1,7 +1,7 @@
 // UNLINK, RMDIR. A name that only this mount sees is simply dropped; an open file stays readable.
+#include "fuse/kernel/operations.h"
+#include "fuse/kernel/removers.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
-#include "fuse/removers.h"
 
 namespace skua::fuse {
 

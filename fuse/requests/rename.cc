@@ -1,7 +1,7 @@
 // RENAME: of what everybody sees; a name that is ours alone is committed first.
 #include <linux/fs.h>
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 #include "fuse/whiteout.h"
 
 namespace skua::fuse {

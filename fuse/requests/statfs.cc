@@ -1,9 +1,9 @@
 // STATFS: what df shows, after redundancy. Programs ask it of every mount of the machine, whether they use it or not: where
 // servers are away it answers within a second, with what was last known.
 #include <sys/statvfs.h>
-#include "client/files.h"
+#include "client/vfs/paths/files.h"
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 
 namespace skua::fuse {
 

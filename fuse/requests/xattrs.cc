@@ -2,8 +2,8 @@
 // modules are not: `ls -l` asks for one per file, unless it hears once that there are none.
 #include <sys/xattr.h>
 #include <algorithm>
+#include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
-#include "fuse/operations.h"
 
 namespace skua::fuse {
 

@@ -1,4 +1,5 @@
-// SetDefaultPolicy: the policy in the map, by which servers and clients judge the cluster's space. shard/root_scheme.h sends it.
+// SetDefaultPolicy: the policy in the map, by which servers and clients judge the cluster's space. shard/names/root_scheme.h
+// sends it.
 #include "registry/ops/apply.h"
 
 namespace skua::registry {

@@ -1,7 +1,7 @@
 // AbandonBlocks: what a writer wrote and will never commit is erased now, not when its reservation ends.
-#include "shard/contents.h"
+#include "shard/content/contents.h"
+#include "shard/content/reservations.h"
 #include "shard/ops/apply.h"
-#include "shard/reservations.h"
 
 namespace skua::shard {
 

@@ -1,4 +1,4 @@
-#include "shard/entries.h"
+#include "shard/names/entries.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

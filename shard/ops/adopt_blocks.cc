@@ -1,6 +1,6 @@
-// OfferBlocks, AdoptBlocks: spans take back blocks that have moved since a backup (shard/adoption.h).
-#include "shard/adoption.h"
+// OfferBlocks, AdoptBlocks: spans take back blocks that have moved since a backup (shard/repair/adoption.h).
 #include "shard/ops/apply.h"
+#include "shard/repair/adoption.h"
 
 namespace skua::shard {
 

@@ -1,5 +1,5 @@
 // Check: some rows against the invariants, for `skua admin fsck`, which asks until the cursor is empty.
-#include "shard/invariants.h"
+#include "shard/check/invariants.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,5 +1,5 @@
 // CheckTotals: counts what the totals are of, a part at a time. Each is of one moment; `changes` is the leader's (state.cc).
-#include "shard/invariants.h"
+#include "shard/check/invariants.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

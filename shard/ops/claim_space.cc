@@ -1,4 +1,4 @@
-// ClaimSpace, GetClaims: how much space each mount has promised to its programs (client/claims.h).
+// ClaimSpace, GetClaims: how much space each mount has promised to its programs (client/space/claims.h).
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

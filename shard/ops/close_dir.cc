@@ -1,9 +1,9 @@
 // A closed directory is removed, or about to be: nothing can be made in it, and its own past entry pins it.
 #include "core/base/probe.h"
-#include "shard/holds.h"
-#include "shard/inodes.h"
+#include "shard/names/holds.h"
+#include "shard/names/inodes.h"
+#include "shard/names/policy.h"
 #include "shard/ops/apply.h"
-#include "shard/policy.h"
 
 namespace skua::shard {
 

@@ -1,8 +1,9 @@
-// CommitBatch, EndLeases: the operations that a client has decided under its leases become one log entry (shard/leases.h).
+// CommitBatch, EndLeases: the operations that a client has decided under its leases become one log entry
+// (shard/sharing/leases.h).
 #include <set>
-#include "shard/inodes.h"
-#include "shard/leases.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/sharing/leases.h"
 
 namespace skua::shard {
 

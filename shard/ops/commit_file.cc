@@ -1,12 +1,12 @@
 // CommitFile: inode, content and name in one log entry; from then on everybody sees the file, whole.
 #include <sys/stat.h>
 #include <algorithm>
-#include "shard/contents.h"
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/content/contents.h"
+#include "shard/content/reservations.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/quotas.h"
-#include "shard/reservations.h"
+#include "shard/space/quotas.h"
 
 namespace skua::shard {
 

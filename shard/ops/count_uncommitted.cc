@@ -1,5 +1,5 @@
 // CountUncommitted: whether a disk has blocks of files that are still being written.
-#include "shard/contents.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,5 +1,5 @@
 #include <sys/stat.h>
-#include "shard/inodes.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

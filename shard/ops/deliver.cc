@@ -1,8 +1,8 @@
 // The effect and the number taken are one batch: exactly once, whatever is repeated.
 #include "core/base/probe.h"
-#include "shard/inodes.h"
+#include "shard/names/inodes.h"
+#include "shard/names/outbox.h"
 #include "shard/ops/apply.h"
-#include "shard/outbox.h"
 
 namespace skua::shard {
 

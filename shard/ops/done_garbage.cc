@@ -1,7 +1,7 @@
 // DoneGarbage: a service has erased these. Idempotent.
-#include "shard/contents.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
-#include "shard/totals.h"
+#include "shard/space/totals.h"
 
 namespace skua::shard {
 

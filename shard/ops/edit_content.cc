@@ -1,8 +1,8 @@
 // EditContent: new spans, patches or inline bytes for the current content.
-#include "shard/contents.h"
-#include "shard/inodes.h"
-#include "shard/locks.h"
+#include "shard/content/contents.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/sharing/locks.h"
 
 namespace skua::shard {
 

@@ -1,8 +1,8 @@
 // Endangered: which contents miss blocks. The on-service rows name the candidates, so contents that are whole are not looked at.
 #include <algorithm>
-#include "shard/candidates.h"
-#include "shard/contents.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
+#include "shard/repair/candidates.h"
 
 namespace skua::shard {
 namespace {

@@ -1,7 +1,7 @@
 // Fate: a service asks about blocks that it has not been told of.
 #include <algorithm>
-#include "raft/backup.h"
-#include "shard/contents.h"
+#include "raft/replica/backup.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,6 +1,6 @@
-// FoldContent, GetPatched: patches become spans (shard/patches.h).
-#include "shard/contents.h"
-#include "shard/inodes.h"
+// FoldContent, GetPatched: patches become spans (shard/content/patches.h).
+#include "shard/content/contents.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,6 +1,6 @@
-// FreeSooner, GetWaiting: space that waits to be freed (shard/reclaim.h).
+// FreeSooner, GetWaiting: space that waits to be freed (shard/space/reclaim.h).
 #include "shard/ops/apply.h"
-#include "shard/reclaim.h"
+#include "shard/space/reclaim.h"
 
 namespace skua::shard {
 

@@ -1,4 +1,4 @@
-#include "shard/inodes.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

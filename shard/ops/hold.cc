@@ -1,4 +1,4 @@
-#include "shard/holds.h"
+#include "shard/names/holds.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

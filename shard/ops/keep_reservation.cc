@@ -1,6 +1,6 @@
 // KeepReservation: a client still has uncommitted ids or blocks. Staged spans live on with their reservation.
+#include "shard/content/reservations.h"
 #include "shard/ops/apply.h"
-#include "shard/reservations.h"
 
 namespace skua::shard {
 

@@ -1,7 +1,7 @@
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/quotas.h"
+#include "shard/space/quotas.h"
 
 namespace skua::shard {
 

@@ -1,7 +1,7 @@
 // Holds a name for a transaction, be there something or nothing. Repeated with another step number it
 // finds its own lock.
 #include "core/data/names.h"
-#include "shard/entries.h"
+#include "shard/names/entries.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,9 +1,9 @@
 // A past entry that a transaction brings back is out of expiry until it is dropped or given back.
 #include "core/base/probe.h"
 #include "core/data/names.h"
-#include "shard/entries.h"
-#include "shard/expiry.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/expiry.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

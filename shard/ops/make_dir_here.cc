@@ -1,11 +1,11 @@
 // Directories whose parent is in the same shard: what the coordinator does in several steps is one entry here.
 #include <sys/stat.h>
-#include "shard/entries.h"
-#include "shard/inodes.h"
-#include "shard/leases.h"
+#include "shard/content/reservations.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
+#include "shard/names/policy.h"
 #include "shard/ops/apply.h"
-#include "shard/policy.h"
-#include "shard/reservations.h"
+#include "shard/sharing/leases.h"
 
 namespace skua::shard {
 

@@ -1,9 +1,9 @@
 #include <sys/stat.h>
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/content/reservations.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/quotas.h"
-#include "shard/reservations.h"
+#include "shard/space/quotas.h"
 
 namespace skua::shard {
 

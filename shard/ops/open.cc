@@ -1,10 +1,10 @@
 // Open, OpenPast: all that a reader needs of a small file in one answer.
 #include "core/data/receipt.h"
-#include "shard/contents.h"
-#include "shard/inodes.h"
+#include "shard/content/contents.h"
+#include "shard/content/patches.h"
+#include "shard/content/small_contents.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/patches.h"
-#include "shard/small_contents.h"
 
 namespace skua::shard {
 

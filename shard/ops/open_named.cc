@@ -1,6 +1,6 @@
 // OpenNamed: Open, unless the name has come to refer to another inode since the caller looked it up.
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

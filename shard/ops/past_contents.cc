@@ -1,5 +1,5 @@
 // PastContents: what a file had before whole rewrites, newest first.
-#include "shard/inodes.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

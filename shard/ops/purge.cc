@@ -1,5 +1,5 @@
 #include <algorithm>
-#include "shard/expiry.h"
+#include "shard/names/expiry.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

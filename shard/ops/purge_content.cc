@@ -1,6 +1,6 @@
 // PurgeNow, where it speaks of a file's past content.
-#include "shard/contents.h"
-#include "shard/inodes.h"
+#include "shard/content/contents.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,9 +1,9 @@
 // Ends a retention; the 30 minutes of age stay, since somebody may be reading it.
 #include <algorithm>
 #include "core/data/names.h"
-#include "shard/entries.h"
-#include "shard/expiry.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/expiry.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

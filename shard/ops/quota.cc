@@ -1,8 +1,8 @@
-// GetQuota, ReportQuota, JoinQuota: usage of quotas between shards and clients (shard/quotas.h).
-#include "shard/inodes.h"
+// GetQuota, ReportQuota, JoinQuota: usage of quotas between shards and clients (shard/space/quotas.h).
+#include "shard/names/inodes.h"
+#include "shard/names/policy.h"
 #include "shard/ops/apply.h"
-#include "shard/policy.h"
-#include "shard/quotas.h"
+#include "shard/space/quotas.h"
 
 namespace skua::shard {
 

@@ -1,8 +1,8 @@
 // Cookies are hashes, so a position stays right while names come and go. Names with equal hashes have one
 // cookie: a reply does not end between them, but for a limit that only an attack can reach.
 #include <algorithm>
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,9 +1,9 @@
 // What it can do needs no other group: nothing that changes a directory's parent or replaces a directory.
 #include "core/data/names.h"
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/quotas.h"
+#include "shard/space/quotas.h"
 
 namespace skua::shard {
 

@@ -1,6 +1,6 @@
 // ReplaceBlock: repair wrote a block again elsewhere. Only if the old one still stands there.
 #include "core/data/geometry.h"
-#include "shard/contents.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,6 +1,6 @@
 // ReportBad: blocks that a reader or a service found bad or missing are marked, and owed to repair. What
 // nobody references is passed over: it was replaced meanwhile.
-#include "shard/contents.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,6 +1,6 @@
 // ReserveIds: a range of ids for inodes and contents, and the right to write blocks under it.
+#include "shard/content/reservations.h"
 #include "shard/ops/apply.h"
-#include "shard/reservations.h"
 
 namespace skua::shard {
 

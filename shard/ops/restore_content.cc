@@ -1,6 +1,6 @@
 // RestoreContent: a past content is the current one again; what was current takes its place in the past.
-#include "shard/contents.h"
-#include "shard/inodes.h"
+#include "shard/content/contents.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

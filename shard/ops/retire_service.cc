@@ -1,9 +1,9 @@
 // RetireService: a disk is gone for good, so nobody will ever take its garbage. Blocks that still stand on
 // it are repair's.
-#include "shard/contents.h"
-#include "shard/expiry.h"
+#include "shard/content/contents.h"
+#include "shard/names/expiry.h"
 #include "shard/ops/apply.h"
-#include "shard/totals.h"
+#include "shard/space/totals.h"
 
 namespace skua::shard {
 namespace {

@@ -1,5 +1,5 @@
 // atime changes only here, when somebody asks for it.
-#include "shard/inodes.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,8 +1,8 @@
 // SetContent: a whole new content for a file; what it had becomes a past content.
-#include "shard/contents.h"
-#include "shard/inodes.h"
-#include "shard/locks.h"
+#include "shard/content/contents.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
+#include "shard/sharing/locks.h"
 
 namespace skua::shard {
 

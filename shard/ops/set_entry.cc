@@ -1,8 +1,8 @@
 // SetEntry and RemoveEntry end the transaction's lock on the name. Both only go forward: what is already as
 // it should be is success, however often they are sent.
 #include "core/data/names.h"
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

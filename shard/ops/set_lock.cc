@@ -1,6 +1,6 @@
 // SetLock, SwapLocks, KeepLocks, GetLock: locks of files between clients.
-#include "shard/locks.h"
 #include "shard/ops/apply.h"
+#include "shard/sharing/locks.h"
 
 namespace skua::shard {
 

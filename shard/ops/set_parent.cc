@@ -1,7 +1,7 @@
 // Also how a new directory gets the policy of the one that it is in.
-#include "shard/inodes.h"
+#include "shard/names/inodes.h"
+#include "shard/names/policy.h"
 #include "shard/ops/apply.h"
-#include "shard/policy.h"
 
 namespace skua::shard {
 

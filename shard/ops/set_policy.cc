@@ -1,8 +1,8 @@
 // The walk below a change sends the resolved policy to every directory (`skua policy set`).
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
+#include "shard/names/policy.h"
 #include "shard/ops/apply.h"
-#include "shard/policy.h"
 
 namespace skua::shard {
 

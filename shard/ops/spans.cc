@@ -1,9 +1,9 @@
 // Spans: more of a content's spans and patches. Servers may say generation 0, and get the current spans without patches.
 #include <algorithm>
 #include "core/data/receipt.h"
-#include "shard/contents.h"
+#include "shard/content/contents.h"
+#include "shard/content/patches.h"
 #include "shard/ops/apply.h"
-#include "shard/patches.h"
 
 namespace skua::shard {
 

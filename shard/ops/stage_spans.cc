@@ -1,5 +1,5 @@
 // StageSpans: spans of a content that is too large for one commit, in order.
-#include "shard/contents.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,7 +1,7 @@
 // TakeGarbage: blocks that a service may erase. Asked again until it says DoneGarbage.
 #include <algorithm>
-#include "raft/backup.h"
-#include "shard/contents.h"
+#include "raft/replica/backup.h"
+#include "shard/content/contents.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

@@ -1,8 +1,8 @@
 #include "core/data/names.h"
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/quotas.h"
+#include "shard/space/quotas.h"
 
 namespace skua::shard {
 

@@ -1,5 +1,5 @@
 #include "core/data/names.h"
-#include "shard/entries.h"
+#include "shard/names/entries.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

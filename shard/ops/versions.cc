@@ -1,6 +1,6 @@
 #include "core/data/names.h"
-#include "shard/entries.h"
-#include "shard/inodes.h"
+#include "shard/names/entries.h"
+#include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

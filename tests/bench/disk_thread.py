@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What it costs that each disk of a block server has its own ring (blocks/disk_io.h). Run it on an idle machine.
+"""What it costs that each disk of a block server has its own ring (blocks/store/disk_io.h). Run it on an idle machine.
 
 The only disk of a process uses the process's ring. A second folder in --dir, which need not exist, gives the disk its own.
 

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""`skua top`: what servers and disks do now (client/cli/top.cc)."""
+"""`skua top`: what servers and disks do now (client/cli/status/top.cc)."""
 import json, os, pty, select, signal, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))

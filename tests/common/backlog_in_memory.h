@@ -1,7 +1,7 @@
 // Backlog files for simulated servers. They fill up, and fail to read.
 #pragma once
 
-#include "raft/backlog.h"
+#include "raft/consensus/backlog.h"
 
 namespace skua::raft {
 

@@ -4,8 +4,8 @@
    order. After the other client has seen the directory, no batch changes it. A returned lease leaves no decision behind.
 
    Processes
-     Holder  client/lease_session.cc:answered, :tree, :giveBack, :sendBatch. It may stop for any time before any line.
-     Shard   shard/ops/commit_batch.cc:apply, shard/leases.cc:inTheWay, :end, shard/state.cc:recallLeases. A new leader has
+     Holder  client/meta/lease_session.cc:answered, :tree, :giveBack, :sendBatch. It may stop for any time before any line.
+     Shard   shard/ops/commit_batch.cc:apply, shard/sharing/leases.cc:inTheWay, :end, shard/state.cc:recallLeases. A new leader has
              forgotten the recalls.
      Time    one clock for all; the holder's margin stands for clocks that drift.
 

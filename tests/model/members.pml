@@ -5,15 +5,15 @@
 
    Processes
      Store     one replica: (server, store id). Stores 0, 1, 2 are the members at first; others have never been
-               anything, and are what a server has after it came back empty (raft/data_dir.cc:open, :setAside draw
+               anything, and are what a server has after it came back empty (raft/process/data_dir.cc:open, :setAside draw
                another id), or a server that takes another's place. What is for a store that is no more is dropped:
-               raft/replica.cc:received. raft/group_vote.cc:stand, :askOthers, :upToDate, :count;
-               raft/group_lead.cc:lead, :advanceCommit, :mayChange; raft/group.cc:truncateAfter, :trim, :on (Append,
-               SnapshotInstalled); raft/group_log.cc:mayVote, :baseAt, :dropUpTo. Who asks for changes is
+               raft/replica/replica.cc:received. raft/consensus/group_vote.cc:stand, :askOthers, :upToDate, :count;
+               raft/consensus/group_lead.cc:lead, :advanceCommit, :mayChange; raft/consensus/group.cc:truncateAfter, :trim, :on (Append,
+               SnapshotInstalled); raft/consensus/group_log.cc:mayVote, :baseAt, :dropUpTo. Who asks for changes is
                registry/members.cc:nextStep: one more voter, then one less.
      Network   keeps a copy of an Append and delivers it at any time, to anybody, any number of times.
 
-   Abstracted: what a store says it has on disk (answers wait for it: raft/group.cc:writeOf). Votes and
+   Abstracted: what a store says it has on disk (answers wait for it: raft/consensus/group.cc:writeOf). Votes and
    acknowledgements are counted when they are given: to count them later is as if their receiver were slower. Leases,
    pre-votes and timeouts: anybody may stand at any time. Learners and how far they must have come: the model makes
    voters of stores that have nothing yet, so nothing is lost by that; only progress is. Refused Appends: a leader may send any entry.
@@ -305,7 +305,7 @@ inline install(i, j) {
     c = 0
 }
 
-/* raft/group_lead.cc:advanceCommit, with what its followers have acknowledged */
+/* raft/consensus/group_lead.cc:advanceCommit, with what its followers have acknowledged */
 #define HAS(i, j, k) ((j) < STORES && ((j) == (i) || match[(i) * STORES + ((j) % STORES)] >= (k)))
 #define ACKED(i, k) (HAS(i, 0, k) + 2 * HAS(i, 1, k) + 4 * HAS(i, 2, k) + 8 * HAS(i, 3, k) + 16 * HAS(i, 4, k))
 

@@ -5,7 +5,7 @@
 
    Processes
      Client       begins transactions (renames between names a and b, links to either), and changes the names
-                  itself, without the coordinator (shard/entries.cc:add, :remove).
+                  itself, without the coordinator (shard/names/entries.cc:add, :remove).
      Coordinator  what its log applies: cdc/state.cc:apply, cdc/transaction.cc:due, :took, cdc/ops/rename.cc,
                   cdc/ops/link.cc. A transaction starts when no earlier unfinished one has one of its names.
      Leader       cdc/state.cc:drive sends the current step of a transaction once; another leader, :started,

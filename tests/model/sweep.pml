@@ -6,14 +6,14 @@
    Processes
      Writer   a client with reservation 0: writes blocks 0 and 1 of one content, stages the span of block 0,
               commits the content with the span of block 1. It may stop for ever, or for hours, before any line.
-              (client/writer.cc)
+              (client/data/writer.cc)
      Editor   another client, or repair, with reservation 1: writes block 2 of the same content in the place of
-              block 1. (shard/contents_edit.cc:edit, shard/contents_edit.cc:replaceBlock)
-     Shard    what its log applies, one entry a step: shard/reservations.cc:make, :use, :useContent, :useBlocks,
-              shard/contents.cc:stage, :make, :toPast, :restore, :die, shard/contents_blocks.cc:fates, and the
-              expiry rows (shard/expiry.cc:purge) of reservations, staged, past and replaced.
-     Service  one disk: blocks/store_write.cc:makeDurable, blocks/membership.cc:sweep, :ask, :garbageOf,
-              blocks/store_read.cc:erase, :settle; it crashes, and forgets what is under way.
+              block 1. (shard/content/contents_edit.cc:edit, shard/content/contents_edit.cc:replaceBlock)
+     Shard    what its log applies, one entry a step: shard/content/reservations.cc:make, :use, :useContent, :useBlocks,
+              shard/content/contents.cc:stage, :make, :toPast, :restore, :die, shard/content/contents_blocks.cc:fates, and the
+              expiry rows (shard/names/expiry.cc:purge) of reservations, staged, past and replaced.
+     Service  one disk: blocks/store/store_write.cc:makeDurable, blocks/work/membership.cc:sweep, :ask, :garbageOf,
+              blocks/store/store_read.cc:erase, :settle; it crashes, and forgets what is under way.
 
    Abstracted: time. A reservation ends, a staged content is given up, a past one is purged, a replaced block
    becomes garbage at any moment at all; so no limit (1 h, 24 h, 30 min) is what safety rests on. A request,
@@ -184,7 +184,7 @@ end:
     od
 }
 
-/* shard/contents_blocks.cc:fates */
+/* shard/content/contents_blocks.cc:fates */
 inline answerFate(b) {
     if
 #ifndef NO_KEEP

@@ -198,7 +198,7 @@ void BlockLife::write(const blocks::WriteBlock& request, Answer answer) {
     });
 }
 
-// --- as blocks/membership.cc has it ------------------------------------------------------------------------
+// --- as blocks/work/membership.cc has it ------------------------------------------------------------------------
 
 Task<bool> BlockLife::registerAll() {
     registry::Register request;

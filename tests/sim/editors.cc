@@ -1,6 +1,6 @@
 #include "tests/sim/editors.h"
 
-#include "client/files.h"
+#include "client/vfs/paths/files.h"
 
 namespace skua::sim {
 

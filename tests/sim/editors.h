@@ -4,7 +4,7 @@
 // spans, but each knows what its own lanes must contain. They compare what they read with a plain copy of the file.
 #pragma once
 
-#include "client/edit.h"
+#include "client/data/edit.h"
 #include "tests/sim/worker.h"
 
 namespace skua::sim {

@@ -1,6 +1,6 @@
 // Faults that take some doing: disks that are full or damaged, rows that are lost, servers that are replaced.
 #include <algorithm>
-#include "raft/replica_rows.h"
+#include "raft/replica/replica_rows.h"
 #include "tests/sim/cluster.h"
 
 namespace skua::sim {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include "cdc/state.h"
-#include "raft/replica_rows.h"
+#include "raft/replica/replica_rows.h"
 #include "registry/state.h"
 #include "shard/state.h"
 #include "tests/common/backlog_in_memory.h"
@@ -90,7 +90,7 @@ std::unique_ptr<raft::Server> Host::makeServer() {
 void Host::begin() {
     Cluster& cluster = machine_.cluster;
     server_ = makeServer();
-    if (const std::string trouble = readLog(); !trouble.empty()) { // as raft/shell.cc has it
+    if (const std::string trouble = readLog(); !trouble.empty()) { // as raft/process/shell.cc has it
         world_.tell("{} has a damaged log: {}", machine_.name, trouble);
         server_->discover();
         world_.count(server_->othersHaveAll() ? "damaged log set aside" : "damaged log, emptied by a human");
@@ -380,7 +380,7 @@ void Host::flushRows() {
     });
 }
 
-// As raft/shell.cc's flushes().
+// As raft/process/shell.cc's flushes().
 void Host::dropSegments() {
     Machine& m = machine_;
     if (m.broken != Machine::Broken::kNo) return cut_.giveUp();
@@ -426,7 +426,7 @@ Task<> Host::tell(GroupId group, std::string address, std::string body, u64 toke
     co_return Ok{};
 }
 
-// These three as raft/shell.cc has them.
+// These three as raft/process/shell.cc has them.
 void Host::noteLeads() {
     std::size_t leads = 0;
     for (const auto& [group, _] : server_->appliedIndexes()) leads += server_->leads(group);

@@ -1,6 +1,6 @@
 // Machine and Host: a metadata process. The Machine is what outlives it (rows, log); a Host is one life of the
 // production raft::Server on them, with a shell of made-up disk, network and clocks that keeps the promises of
-// raft/shell.h:
+// raft/process/shell.h:
 //
 //   flush() ─► write n, durable after a while, in order ─► durable(n) ─► answers leave
 //   crash: writes that are not durable are gone, or there, or torn (log_disk.h), rows go back to their
@@ -14,9 +14,9 @@
 #include "core/net/keys.h"
 #include "core/store/kv_memory.h"
 #include "core/store/row_buffer.h"
-#include "raft/directory.h"
-#include "raft/log_cut.h"
-#include "raft/server.h"
+#include "raft/host/server.h"
+#include "raft/log/log_cut.h"
+#include "raft/process/directory.h"
 #include "tests/sim/log_disk.h"
 #include "tests/sim/network.h"
 #include "tests/sim/promises.h"

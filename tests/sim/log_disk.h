@@ -1,5 +1,5 @@
-// LogDisk: the files of a machine's log, byte for byte, laid out and read by the production code (raft/segment_writer.h,
-// raft/segment_recovery.h). One machine's, for all its lives:
+// LogDisk: the files of a machine's log, byte for byte, laid out and read by the production code (raft/log/segment_writer.h,
+// raft/log/segment_recovery.h). One machine's, for all its lives:
 //
 //   recover() ─► write() ─► landed(), in order … ─► crash(): each write under way is lost, there, there in some sectors,
 //                                                            or there only when the next life has read the log
@@ -10,7 +10,7 @@
 #include <deque>
 #include <functional>
 #include <optional>
-#include "raft/segment_writer.h"
+#include "raft/log/segment_writer.h"
 #include "tests/sim/world.h"
 
 namespace skua::sim {
@@ -55,7 +55,7 @@ private:
     void put(const raft::SegmentWriter::Laid& laid, std::size_t from, std::size_t bytes);
 
     std::map<u64, std::string> files_; // by number; as long as anything was written
-    u64 newest_ = 0;                   // as raft/newest_segment.h has it
+    u64 newest_ = 0;                   // as raft/log/newest_segment.h has it
     std::optional<raft::SegmentWriter> writer_;
     std::deque<UnderWay> underWay_;
     std::vector<raft::SegmentWriter::Laid> late_; // of the last life

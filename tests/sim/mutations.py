@@ -12,9 +12,9 @@ import os, re, shutil, signal, subprocess, sys, time
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 COPY = os.path.join(ROOT, "build/mutations")
 SEEDS, FROM = int(os.environ.get("SEEDS", "500")), int(os.environ.get("FROM", "1"))
-GROUP, VOTE, LEAD, HEAD = "raft/group.cc", "raft/group_vote.cc", "raft/group_lead.cc", "raft/group.h"
-BLOCKS, REPAIRS = "shard/contents_blocks.cc", "shard/repairs.cc"
-SESSION, BATCH = "client/lease_session.cc", "shard/ops/commit_batch.cc"
+GROUP, VOTE, LEAD, HEAD = "raft/consensus/group.cc", "raft/consensus/group_vote.cc", "raft/consensus/group_lead.cc", "raft/consensus/group.h"
+BLOCKS, REPAIRS = "shard/content/contents_blocks.cc", "shard/repair/repairs.cc"
+SESSION, BATCH = "client/meta/lease_session.cc", "shard/ops/commit_batch.cc"
 MUTATIONS = [
     ("vote twice in a term", [(VOTE, "(vote_.store == 0 || vote_ == m.from) &&", "")], None),
     ("forget the vote", [(GROUP, "if (vote.term == term_) vote_ = vote.vote;", "")], None),
@@ -23,9 +23,9 @@ MUTATIONS = [
                                   (GROUP, "const Index limit = std::min(commit_, durable_);", "const Index limit = commit_;"),
                                   (HEAD, "handedOut_ < std::min(commit_, durable_)", "handedOut_ < commit_")], None),
     ("a follower acknowledges before persisting", [(GROUP, "std::max(voteWrite_, writeOf(match))", "0")], None),
-    ("forget an answer", [("raft/remembered.cc", "if (first) Answers::add(t, key, stored);",
+    ("forget an answer", [("raft/replica/remembered.cc", "if (first) Answers::add(t, key, stored);",
                            "if (!stored.pending) Answers::erase(t, key); else if (first) Answers::add(t, key, stored);")], None),
-    ("one request's answer is given to another", [("raft/requests.cc", "byRequest_.find({entry.client, entry.request}); entry.client.value != 0 && at != byRequest_.end()",
+    ("one request's answer is given to another", [("raft/replica/requests.cc", "byRequest_.find({entry.client, entry.request}); entry.client.value != 0 && at != byRequest_.end()",
                                                    "byRequest_.lower_bound({entry.client, {}}); entry.client.value != 0 && at != byRequest_.end() && at->first.first == entry.client")], None),
     ("a lease is too long", [(HEAD, "return election_ns / 10 * 8;", "return election_ns * 2;")], None),
     ("read without a lease", [(HEAD, "return ready() && !leaseGone_ && now < leaseUntil(now);", "(void)now; return ready();")], None),
@@ -34,29 +34,29 @@ MUTATIONS = [
                                     (GROUP, "    CHECK(i >= commit_);\n", ""), (GROUP, "CHECK(commit_ <= log_.last() && durable_ <= log_.last() && handedOut_ <= commit_);", "")], None),
     ("install an older snapshot", [(GROUP, "if (s.base.index <= commit_ && !(needsRows_ && s.base.index >= handedOut_)) {", "if (false) {"),
                                    (GROUP, "if (base.index <= commit_ && base.index < log_.base().index) return;", ""), (GROUP, "if (base.index <= commit_ || leads()) return;", "if (leads()) return;")], "group_lead_test:GroupTest.AnOlderSnapshotIsRefused"),
-    ("apply depends on the binary", [("raft/replica_rows.cc", "true, level_}, command", "true, kLevel}, command")], None),
+    ("apply depends on the binary", [("raft/replica/replica_rows.cc", "true, level_}, command", "true, kLevel}, command")], None),
     ("apply twice after a restart", [(GROUP, "handedOut_(rows.index),", "handedOut_(log_.has(rows.index) ? Index{rows.index.value - 1} : rows.index),")], None),
-    ("take corruption for a tear", [("raft/segment_scan.cc", "return scan_.last_write + 1 > scan_.synced && !looked_[i].unreadable.contains(at);", "(void)i; (void)at; return true;")], None),
-    ("a dropped segment forgets votes", [("raft/segment_writer.cc", "state_ ? state_(group) : std::string()", "std::string()")], None),
+    ("take corruption for a tear", [("raft/log/segment_scan.cc", "return scan_.last_write + 1 > scan_.synced && !looked_[i].unreadable.contains(at);", "(void)i; (void)at; return true;")], None),
+    ("a dropped segment forgets votes", [("raft/log/segment_writer.cc", "state_ ? state_(group) : std::string()", "std::string()")], None),
     ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t, op)) return Skip{};", "case 2: if (!changesParent(t, op)) return unlockEntry(op.to_dir, op.to_name);")], None),
     ("two directory moves at once", [("cdc/state.cc", "if (moveHolder(r) != id) {", "if (false) {")], "cdc_test:CoordinatorTest.DirectoriesAreMovedOneAtATime"),
-    ("erase while the reservation lives", [("shard/contents_blocks.cc", "reservations::isToCome(counters, b.reservation) || Reservations::has(r.rows, {b.reservation})", "reservations::isToCome(counters, b.reservation)")], "shard_content_test:ShardContent.FateIsKeepWhileTheReservationLives"),
+    ("erase while the reservation lives", [("shard/content/contents_blocks.cc", "reservations::isToCome(counters, b.reservation) || Reservations::has(r.rows, {b.reservation})", "reservations::isToCome(counters, b.reservation)")], "shard_content_test:ShardContent.FateIsKeepWhileTheReservationLives"),
     ("replace without checking the old id", [(BLOCKS, "if (old.id != op.old_id) return Error(Code::Conflict, \"another block stands there by now\");", "")], None),
     ("erase before replace", [(BLOCKS, "if (old.service.value != 0) replaced.push_back(old);", "replaced.push_back(op.block);")], None),
-    ("a fold removes later patches", [("shard/patches.cc", "if (page.generation <= seen)", "if (page.generation.value > 0)")], None),
-    ("an old fold replaces newer spans", [("shard/patches.cc", "return window && window->since <= seen;", "return true;")], None),
+    ("a fold removes later patches", [("shard/content/patches.cc", "if (page.generation <= seen)", "if (page.generation.value > 0)")], None),
+    ("an old fold replaces newer spans", [("shard/content/patches.cc", "return window && window->since <= seen;", "return true;")], None),
     ("two blocks in one failure domain", [(REPAIRS, "if (b.service == disk || disks.domain(b.service) == domain) {", "if (b.service == disk) {"),
                                           (REPAIRS, "if (disks.domain(b.service) != 0 && disks.domain(b.service) == disks.domain(op.block.service))", "if (false)")], None),
     ("a drain ignores staged spans", [("shard/ops/get_repairs.cc", "[&](const OnServiceKey&, const OnService&) {", "[&](const OnServiceKey& key, const OnService&) { if (Staged::has(r.rows, {key.content})) return true;"),
                                       (REPAIRS, "for (const ContentId content : next.contents) {", "for (const ContentId content : next.contents) { if (Staged::has(rows, {content})) continue;")], None),
-    ("trust a file lock for too long", [("client/file_locks.cc", "kTrustedFor = 20 * kSecond", "kTrustedFor = 60 * kSecond")], None),
+    ("trust a file lock for too long", [("client/meta/file_locks.cc", "kTrustedFor = 20 * kSecond", "kTrustedFor = 60 * kSecond")], None),
     ("a lease outlives its session", [(SESSION, "kLeasesTrusted = 20 * kSecond", "kLeasesTrusted = 90 * kSecond")], None),
     ("a recall is answered before the commit", [(SESSION, "const shard::CommitBatch batch = nextBatch();",
                                                  "const bool early = std::holds_alternative<shard::ReturnLease>(queue_.back().decision.action);"
                                                  "if (early) std::rotate(queue_.begin(), queue_.end() - 1, queue_.end());"
                                                  "shard::CommitBatch batch = nextBatch(); if (early) batch.decisions.resize(1);")], None),
     ("a batch is applied twice", [(BATCH, "if (op.number == session->batches) return Done{}; if (op.number != session->batches + 1)", "if (false)")], None),
-    ("a watch misses a change of the leader", [("shard/watchers.cc", "if (watcher.cursor == 0) makeGap(watcher);", "if (watcher.cursor == 0) watcher.cursor = op.cursor; if (watcher.cursor == 0) makeGap(watcher);")], None),
+    ("a watch misses a change of the leader", [("shard/sharing/watchers.cc", "if (watcher.cursor == 0) makeGap(watcher);", "if (watcher.cursor == 0) watcher.cursor = op.cursor; if (watcher.cursor == 0) makeGap(watcher);")], None),
 ]
 LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}

@@ -4,7 +4,7 @@
 // All processes run the same code here. A process "of release 2" never sees a later level than 2 (witness.cc:Watched), which is
 // all that its code could tell.
 #include <algorithm>
-#include "shard/reservations.h"
+#include "shard/content/reservations.h"
 #include "tests/sim/cluster.h"
 
 namespace skua::sim {

@@ -5,9 +5,9 @@
 #include "cdc/schema.h"
 #include "cdc/state.h"
 #include "registry/state.h"
-#include "shard/contents.h"
-#include "shard/invariants.h"
-#include "shard/small_contents.h"
+#include "shard/check/invariants.h"
+#include "shard/content/contents.h"
+#include "shard/content/small_contents.h"
 
 namespace skua::sim {
 

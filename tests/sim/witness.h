@@ -12,7 +12,7 @@
 #include <memory>
 #include <tuple>
 #include "core/store/kv_memory.h"
-#include "raft/server.h"
+#include "raft/host/server.h"
 #include "tests/sim/world.h"
 
 namespace skua::sim {

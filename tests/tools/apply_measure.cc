@@ -11,7 +11,7 @@
 #include <memory>
 #include "core/store/kv_rocksdb.h"
 #include "core/store/row_buffer.h"
-#include "raft/server.h"
+#include "raft/host/server.h"
 #include "shard/state.h"
 
 using namespace skua;

@@ -14,7 +14,7 @@
 #include <iostream>
 #include <map>
 #include <set>
-#include "client/cli/admin.h"
+#include "client/cli/admin/admin.h"
 
 using namespace skua;
 

@@ -15,7 +15,7 @@
 #include <memory>
 #include "core/net/group_caller.h"
 #include "core/store/kv_rocksdb.h"
-#include "raft/server.h"
+#include "raft/host/server.h"
 #include "shard/schema.h"
 #include "shard/state.h"
 

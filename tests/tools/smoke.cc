@@ -4,8 +4,8 @@
 #include <cstdio>
 #include <cstring>
 #include <string>
-#include "client/files.h"
 #include "client/process.h"
+#include "client/vfs/paths/files.h"
 
 using namespace skua;
 using namespace skua::client;

@@ -12,7 +12,7 @@ namespace skua::cli {
 
 namespace {
 
-constexpr u64 kLeastCapacity = 128u << 20, kMostMachines = 100'000; // the first as blocks/disk.h has it
+constexpr u64 kLeastCapacity = 128u << 20, kMostMachines = 100'000; // the first as blocks/store/disk.h has it
 constexpr std::size_t kMostMetadata = 7, kLongestHost = 22;         // so that "registry-HOST" fits into a peer's name
 
 Error refused(std::string why) { return Error(Code::Invalid, std::move(why)); }

@@ -14,7 +14,7 @@
 #include <cstdio>
 #include <cstring>
 #include <map>
-#include "client/cli/local_cluster.h"
+#include "client/cli/cluster/local_cluster.h"
 #include "client/cli/setup/plan.h"
 #include "core/net/address.h"
 

@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include "client/cli/local_cluster.h"
+#include "client/cli/cluster/local_cluster.h"
 #include "client/cli/setup/plan.h"
 #include "client/cli/setup/services.h"
 #include "core/async/ring.h"
@@ -72,7 +72,7 @@ Result<DiskFacts> lookAt(const std::string& path) {
         disk.free = static_cast<u64>(space.f_bavail) * space.f_frsize;
         disk.size = static_cast<u64>(space.f_blocks) * space.f_frsize;
     }
-    for (const auto& entry : fs::directory_iterator(disk.path, ec)) // as blocks/disk.cc:format has it
+    for (const auto& entry : fs::directory_iterator(disk.path, ec)) // as blocks/store/disk.cc:format has it
         if (const std::string name = entry.path().filename(); name != "lost+found" && name != "LOCK" && name != "FORMAT.new")
             disk.content = name;
     if (!fs::exists(disk.path + "/FORMAT", ec)) return disk;

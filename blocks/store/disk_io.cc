@@ -1,0 +1,122 @@
+#include "blocks/store/disk_io.h"
+
+#include <pthread.h>
+#include <csignal>
+
+namespace skua::blocks {
+
+namespace {
+// A commit, a compaction and a change of a segment file can each hold one thread. The fourth is for reads.
+constexpr unsigned kBlockingThreads = 4;
+constexpr unsigned kOwnRingEntries = 256;
+} // namespace
+
+class DiskIo::UnderWay {
+public:
+    UnderWay(DiskIo& io, Access access)
+        : io_(io), list_(io.began_[static_cast<std::size_t>(access)]), place_(list_.insert(list_.end(), io.ticks_)) {}
+    ~UnderWay() {
+        list_.erase(place_);
+        if (io_.closed_) io_.ended_.pulse();
+    }
+    UnderWay(const UnderWay&) = delete;
+
+private:
+    DiskIo& io_;
+    std::list<u64>& list_;
+    const std::list<u64>::iterator place_;
+};
+
+DiskIo::DiskIo(Ring& ring) : ring_(ring), offload_(ring, kBlockingThreads, "disk") {}
+
+DiskIo::~DiskIo() {
+    if (own_) own_->post([this] { leaving_ = true; });
+    released_.set_value();
+    if (thread_.joinable()) thread_.join();
+}
+
+Result<> DiskIo::start() {
+    std::promise<Result<>> started;
+    auto result = started.get_future();
+    thread_ = std::thread(&DiskIo::serve, this, std::move(started));
+    return result.get();
+}
+
+void DiskIo::serve(std::promise<Result<>> started) {
+    sigset_t all;
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, &all, nullptr);
+    pthread_setname_np(pthread_self(), "disk ring");
+    const auto ring = Ring::make({.entries = kOwnRingEntries});
+    if (!ring) return started.set_value(Error(Code::Unavailable, ring.error().detail));
+    own_ = ring->get();
+    const auto released = released_.get_future();
+    started.set_value(Ok{});
+    own_->runUntil(leaving_);
+    released.wait();
+}
+
+Task<Result<int>> DiskIo::read(int fd, void* into, std::size_t size, u64 at) {
+    return submit({Order::Call::kRead, fd, into, size, at});
+}
+
+Task<Result<int>> DiskIo::write(int fd, const void* from, std::size_t size, u64 at) {
+    return submit({Order::Call::kWrite, fd, const_cast<void*>(from), size, at});
+}
+
+Task<Result<int>> DiskIo::sync(int fd) { return submit({Order::Call::kSync, fd, nullptr, 0, 0}); }
+
+Operation DiskIo::operationOf(Ring& ring, const Order& order) {
+    if (order.call == Order::Call::kRead) return ring.read(order.fd, order.bytes, order.size, order.at);
+    if (order.call == Order::Call::kWrite) return ring.write(order.fd, order.bytes, order.size, order.at);
+    return ring.sync(order.fd);
+}
+
+Task<Result<int>> DiskIo::submit(Order order) {
+    const UnderWay counted(*this, order.call == Order::Call::kRead ? Access::kRead : Access::kWrite);
+    if (!own_) {
+        Operation operation = operationOf(ring_, order);
+        co_return co_await operation;
+    }
+    Result<int> result = 0;
+    Event done;
+    own_->post([&] { own_->spawn(relay(order, result, done)); });
+    auto answered = done.wait();
+    (void)co_await answered;
+    co_return result;
+}
+
+// Runs on the disk's ring.
+Task<> DiskIo::relay(Order order, Result<int>& result, Event& done) {
+    Operation operation = operationOf(*own_, order);
+    result = co_await operation;
+    ring_.post([&done] { done.set(); });
+    co_return Ok{};
+}
+
+Task<Result<>> DiskIo::run(Access access, std::function<Result<>()> call) {
+    if (closed_) co_return Error(Code::Unavailable, "stopping");
+    const UnderWay counted(*this, access);
+    Result<> result = Ok{};
+    auto job = offload_.run([&] { result = call(); });
+    co_await job;
+    co_return result;
+}
+
+Task<> DiskIo::close(std::function<void()> last) {
+    closed_ = true;
+    while (!std::ranges::all_of(began_, [](const auto& list) { return list.empty(); })) {
+        auto one = ended_.wait();
+        (void)co_await one;
+    }
+    auto job = offload_.run(std::move(last));
+    co_await job;
+    co_return Ok{};
+}
+
+u64 DiskIo::waitedNs(Access access) const {
+    const auto& list = began_[static_cast<std::size_t>(access)];
+    return list.empty() ? 0 : (ticks_ - list.front()) * kSecond;
+}
+
+} // namespace skua::blocks

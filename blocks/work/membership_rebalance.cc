@@ -1,0 +1,108 @@
+// Rebalancing: while nothing needs repair, disks that are clearly emptier than others take blocks of these.
+//
+//   GetMap (how full all are) ─► balance.h ─► TakeMoves ─► as a repair (membership_repair.cc), copied from the old disk
+#include <algorithm>
+#include "blocks/work/balance.h"
+#include "blocks/work/membership.h"
+#include "core/data/geometry.h"
+
+namespace skua::blocks {
+
+namespace {
+
+constexpr u64 kLocalLookNs = 2 * kSecond, kLookNs = 15 * kSecond;  // between looks at how full the disks are
+constexpr u64 kLocalIdleNs = 10 * kSecond, kIdleNs = 10 * kMinute; // after no shard had a block that may move; then longer
+constexpr u64 kSearchGapNs = 100 * kMillisecond;                   // while a shard looks for one
+
+} // namespace
+
+// How full all disks are, and what ours want of others.
+Task<> Membership::lookAtFills() {
+    fillsAt_ = Monotonic{ring_.now().value + (map_.local ? kLocalLookNs : kLookNs)};
+    registry::GetMap ask;
+    ask.since = map_.version;
+    const auto told = co_await registry_.query(kRegistryGroup, ask);
+    if (!told) co_return Ok{};
+    std::vector<Fill> fills;
+    for (const registry::DiskHint& hint : told->disks)
+        for (const registry::DiskRow& row : map_.disks)
+            if (row.id == hint.id && hint.up && row.state <= registry::DiskState::kReadOnly)
+                fills.push_back({row.id, hint.used, row.capacity});
+    for (const auto& disk : service_.disks()) // the registry knows only what it was a second ago
+        for (Fill& fill : fills)
+            if (fill.disk == disk->disk.info().service) fill.used = service_.infoOf(*disk).used;
+    if (!want(fills)) co_return Ok{};
+    shard::GetMoves about; // what has moved away: it is still there for a while
+    for (u32 shard = 0; shard < map_.shards && !stopping_.isSet(); shard++) {
+        const ShardId id{static_cast<u16>(shard)};
+        const auto moves = co_await shards_.query(groupOf(id), about);
+        if (!moves) continue;
+        for (const shard::MoveRest& rest : moves->rest)
+            for (Fill& fill : fills)
+                if (fill.disk == rest.service) fill.used -= std::min(fill.used, rest.bytes);
+    }
+    (void)want(fills);
+    co_return Ok{};
+}
+
+// True: one of our disks wants blocks.
+bool Membership::want(const std::vector<Fill>& fills) {
+    bool any = false;
+    for (std::size_t i = 0; i < service_.disks().size(); i++) {
+        Balancing& b = balancing_[i];
+        const BlockServiceId id = service_.disks()[i]->disk.info().service;
+        const auto own = std::ranges::find(fills, id, &Fill::disk);
+        b.wanted = own == fills.end() || !usable(i) ? Wanted{} : wantedBy(*own, fills, b.filling);
+        b.filling = !b.wanted.from.empty();
+        if (own != fills.end()) b.percent = static_cast<u32>(own->share() * 100);
+        any = any || b.filling;
+    }
+    return any;
+}
+
+std::vector<shard::MoveTaker> Membership::moveTakers() const {
+    std::vector<shard::MoveTaker> able;
+    for (const shard::RepairTaker& taker : takers())
+        for (std::size_t i = 0; i < service_.disks().size(); i++) {
+            const Balancing& b = balancing_[i];
+            if (service_.disks()[i]->disk.info().service == taker.service && b.wanted.bytes > 0 && b.next <= ring_.now())
+                able.push_back({taker.service, b.percent, taker.most, b.wanted.from});
+        }
+    return able;
+}
+
+// True: there was something to do.
+Task<bool> Membership::rebalance() {
+    if (ring_.now() >= fillsAt_) co_await lookAtFills();
+    bool any = false, more = false, asked = false;
+    for (u32 i = 0; i < map_.shards && !stopping_.isSet(); i++) {
+        shard::TakeMoves ask;
+        ask.takers = moveTakers();
+        if (ask.takers.empty()) co_return any;
+        asked = true;
+        const ShardId id{static_cast<u16>(nextMoved_++ % map_.shards)};
+        // An error: its leader is away, or runs an earlier release, which moves nothing.
+        const auto given = co_await shards_.query(groupOf(id), std::move(ask));
+        if (!given) continue;
+        more = more || given->more;
+        any = any || !given->moves.empty();
+        for (const shard::Repair& task : given->moves) {
+            const u64 length = geometry::blockLength(task.span.geometry, task.span.length);
+            for (std::size_t disk = 0; disk < service_.disks().size(); disk++)
+                if (service_.disks()[disk]->disk.info().service == task.to)
+                    balancing_[disk].wanted.bytes -= std::min(balancing_[disk].wanted.bytes, length);
+            begin(task);
+        }
+    }
+    if (any) idle_ = 0;
+    if (any || !asked) co_return any;
+    if (more) {
+        co_await rest(kSearchGapNs);
+        co_return true;
+    }
+    idle_ = std::clamp(2 * idle_, map_.local ? kLocalIdleNs : kIdleNs, map_.local ? kMinute : kDay);
+    for (Balancing& b : balancing_) b.next = Monotonic{ring_.now().value + idle_};
+    co_return false;
+}
+
+} // namespace skua::blocks

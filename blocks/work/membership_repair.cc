@@ -1,0 +1,181 @@
+// Repair: blocks that spans miss are written again on the disks of this process. The shards' leaders say which
+// (shard/repair/repairs.h).
+//
+//   TakeRepairs ─► an id for the new block ─► rebuilt from the span's other blocks, its sum checked ─► ReplaceBlock
+//
+// A disk takes a few blocks at a time; background.h has how fast. Blocks that were written and not put in place are given back;
+// those of a process that died are found by the sweep.
+#include <algorithm>
+#include "blocks/work/membership.h"
+#include "core/base/log.h"
+#include "core/data/geometry.h"
+
+namespace skua::blocks {
+
+namespace {
+
+constexpr u32 kTogether = 4;                             // blocks that a disk writes at a time
+constexpr u64 kLeastRoom = 2 * u64{kMaxBlock};           // else the disk is left to clients
+constexpr u64 kAskGapNs = 50 * kMillisecond;             // between two shards on average, while there is nothing to do
+constexpr u64 kSilentNs = kSecond, kSilentFor = kMinute; // of a shard without a leader: the others are not to wait for it
+constexpr u32 kPerReservation = 10'000;                  // blocks; a shard remembers each until the reservation ends
+constexpr u64 kReservationNs = 20 * kMinute;             // it ends an hour after its last use
+
+} // namespace
+
+Task<> Membership::repair() {
+    u64 eager = ~u64{0}; // the longest pause in ns; it doubles while there is nothing to do
+    while (!stopping_.isSet()) {
+        const u64 started = ring_.now().value;
+        bool any = false;
+        for (u32 shard = 0; shard < map_.shards && !stopping_.isSet(); shard++) {
+            const ShardId id{static_cast<u16>(shard)};
+            const bool some = co_await repairsOf(id);
+            any = any || some;
+        }
+        if (any) eager = kAskGapNs;
+        if (!any) any = co_await rebalance();
+        if (any) continue;
+        // After some work, more is likely: a shard offers only a part of its queue at a time, and its survey may still run.
+        const u64 round = std::min(eager, std::max(map_.local ? kSecond : 3 * kSecond, map_.shards * kAskGapNs));
+        eager = 2 * round;
+        const u64 took = ring_.now().value - started, left = took < round ? round - took : kMillisecond;
+        auto pause = workIsLikely_.wait(ring_, left);
+        const bool likely = co_await pause;
+        workIsLikely_.reset();
+        if (likely) eager = kAskGapNs;
+    }
+    co_return Ok{};
+}
+
+// Disks that may take blocks now.
+std::vector<shard::RepairTaker> Membership::takers() const {
+    std::vector<shard::RepairTaker> able;
+    const u64 now = ring_.now().value;
+    for (std::size_t i = 0; i < service_.disks().size(); i++) {
+        const Served& d = *service_.disks()[i];
+        const Repairing& r = repairing_[i];
+        if (!usable(i) || !d.takesBlocks() || d.store->freeBytes() < kLeastRoom || now < r.next.value) continue;
+        const u32 most = d.background.clientsAreHere() ? 1 : kTogether;
+        if (r.running < most) able.push_back({d.disk.info().service, most - r.running});
+    }
+    return able;
+}
+
+// True: there was something to do.
+Task<bool> Membership::repairsOf(ShardId shard) {
+    shard::TakeRepairs ask;
+    ask.takers = takers();
+    const auto soon = [this](const Repairing& r) { return r.running > 0 || r.next > ring_.now(); };
+    while (ask.takers.empty() && std::ranges::any_of(repairing_, soon) && !stopping_.isSet()) {
+        auto one = repaired_.wait(ring_, 20 * kMillisecond);
+        (void)co_await one;
+        ask.takers = takers();
+    }
+    if (ask.takers.empty() || ring_.now() < silentUntil_[shard]) co_return false;
+    const u64 began = ring_.now().value;
+    // An error: its leader is away, or runs an earlier release, which knows no repairs.
+    const auto given = co_await shards_.query(groupOf(shard), std::move(ask));
+    const u64 now = ring_.now().value;
+    if (!given && now > began + kSilentNs) silentUntil_[shard] = {now + kSilentFor};
+    if (!given) co_return false;
+    for (const shard::Repair& task : given->repairs) begin(task);
+    co_return !given->repairs.empty();
+}
+
+void Membership::begin(const shard::Repair& task) {
+    for (std::size_t i = 0; i < service_.disks().size(); i++)
+        if (service_.disks()[i]->disk.info().service == task.to) {
+            repairing_[i].running++;
+            ring_.spawn(repairOne(i, task));
+        }
+}
+
+Task<> Membership::repairOne(std::size_t disk, shard::Repair task) {
+    const u64 began = ring_.now().value;
+    const auto done = co_await repairBlock(disk, task);
+    if (!done)
+        log::warn("block not repaired content={} offset={} block={} service={} error=\"{}\"", task.content.value,
+                  task.span.offset, task.index, task.to.value, done.error().message());
+    Repairing& r = repairing_[disk];
+    const u64 length = geometry::blockLength(task.span.geometry, task.span.length);
+    if (options_.repair_bytes_per_s) // counted from the beginning on
+        r.next = Monotonic{std::max(r.next.value, began) + length * kSecond / options_.repair_bytes_per_s};
+    r.running--;
+    repaired_.pulse();
+    co_return Ok{};
+}
+
+// An id that nobody else gives: counted under a reservation of this process.
+Task<Result<BlockId>> Membership::newBlock(ContentId content) {
+    const u16 shard = content.shard().value;
+    const auto fresh = [&] {
+        const auto at = reserved_.find(shard);
+        return at != reserved_.end() && at->second.used < kPerReservation &&
+               ring_.now().value < at->second.since.value + kReservationNs;
+    };
+    if (!fresh()) {
+        shard::ReserveIds ask;
+        ask.count = 1;
+        CO_TRY(const auto given, co_await shards_.mutate(groupOf(content.shard()), ask));
+        if (!fresh()) reserved_[shard] = {given.reservation, ring_.now(), 0}; // another task may have been faster
+    }
+    Reserved& r = reserved_[shard];
+    co_return BlockId{content, r.id, r.used++};
+}
+
+// Where the span's other blocks are, and the block itself if it is being moved.
+std::vector<RebuildSource> Membership::sourcesOf(const shard::Repair& task) const {
+    std::vector<RebuildSource> sources, bad; // bad blocks come last: parts of them may be right, and sums tell which
+    for (std::size_t i = 0; i < task.span.blocks.size(); i++) {
+        const BlockRef& b = task.span.blocks[i];
+        if (b.service.value == 0) continue;
+        for (const registry::DiskRow& disk : map_.disks) {
+            if (disk.id != b.service || disk.state == registry::DiskState::kDead) continue;
+            const auto at = servers_.find(disk.server.value);
+            if (at != servers_.end()) (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
+        }
+    }
+    sources.insert(sources.end(), bad.begin(), bad.end());
+    return sources;
+}
+
+Task<Result<>> Membership::repairBlock(std::size_t disk, const shard::Repair& task) {
+    const Served& d = *service_.disks()[disk];
+    if (task.index >= task.span.blocks.size()) co_return Error(Code::Invalid, "no such block");
+    const BlockRef& old = task.span.blocks[task.index];
+    RebuildBlock make;
+    CO_TRY(make.id, co_await newBlock(task.content));
+    make.service = task.to;
+    make.incarnation = d.disk.info().incarnation;
+    make.index = task.index;
+    make.data = task.span.geometry.data;
+    make.parity = task.span.geometry.parity;
+    make.length = geometry::blockLength(task.span.geometry, task.span.length);
+    make.sum = old.sum;
+    make.sources = sourcesOf(task);
+    const BlockId id = make.id;
+    CO_TRY(const Receipt receipt, co_await service_.rebuildHere(std::move(make), 0));
+
+    shard::ReplaceBlock replace;
+    replace.reservation = id.reservation;
+    replace.content = task.content;
+    replace.offset = task.span.offset;
+    replace.index = task.index;
+    replace.old_id = old.id;
+    replace.block = {id, task.to, old.sum, false};
+    replace.proof = {receipt.incarnation, receipt.mac};
+    const GroupId shard = groupOf(task.content.shard());
+    const auto told = co_await shards_.mutate(shard, replace);
+    if (told) co_return Ok{};
+    if (told.code() == Code::Expired) reserved_.erase(task.content.shard().value); // the next block gets another one
+    // It may have been put in place, if only the answer was lost: then the shard keeps it.
+    shard::AbandonBlocks abandon;
+    abandon.reservation = id.reservation;
+    abandon.content = task.content;
+    abandon.blocks.push_back(replace.block);
+    (void)co_await shards_.mutate(shard, std::move(abandon));
+    co_return told.error();
+}
+
+} // namespace skua::blocks

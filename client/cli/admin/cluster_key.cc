@@ -1,0 +1,41 @@
+#include "client/cli/admin/admin.h"
+#include "core/base/config.h"
+#include "core/base/random.h"
+#include "core/net/keys.h"
+#include "core/net/rights.h"
+
+namespace skua::cli {
+
+namespace {
+
+constexpr u64 kMapNs = 10 * kSecond; // the process has had a map a moment ago
+
+Task<Result<>> startAndWork(Client& client, net::Pool& pool, const std::function<Task<Result<>>(Client&, net::Pool&)>& work) {
+    CO_TRY_OK(co_await client.start(kMapNs));
+    auto done = co_await work(client, pool);
+    co_return done;
+}
+
+} // namespace
+
+int withClusterKey(client::Process& process, const std::function<Task<Result<>>(Client&, net::Pool&)>& work) {
+    const std::string path = process.config().path("cluster_key");
+    if (path.empty()) return fail(net::needsClusterKey());
+    const auto keys = net::Keys::load(path);
+    if (!keys) return fail("this needs the cluster's key: " + keys.error().message());
+    net::Pool pool(process.ring(), net::Credentials::server(*keys, "skua admin"));
+    client::ClientOptions options = process.client().options;
+    options.client = ClientId{randomFromKernel() | 1};
+    options.seed = randomFromKernel();
+    Client client(process.ring(), pool, options);
+    const auto done = process.run(startAndWork(client, pool, work));
+    client.stop();
+    (void)process.run(pool.stop());
+    (void)process.run(client.stopped());
+    flushOutput();
+    // The usual words for a conflict are about files that two clients change.
+    if (done.code() == Code::Conflict && !done.error().detail.empty()) return fail(done.error().detail);
+    return done ? kFine : fail(done.error());
+}
+
+} // namespace skua::cli

@@ -1,0 +1,144 @@
+#include "client/cli/admin/fsck.h"
+
+#include "client/cli/admin/fsck_join.h"
+#include "core/wire/print.h"
+
+namespace skua::cli {
+
+using client::Client;
+
+namespace {
+
+constexpr int kLooks = 3; // what is under way when it is looked at is not so a second later, twice
+
+std::string shardName(u16 s) { return "shard " + std::to_string(s); }
+
+// None: who leads the group does not know the request yet, so `what` is not judged.
+template <class R>
+Task<Result<std::optional<typename R::Reply>>> askNewer(Client& client, GroupId group, R request, std::string what, Fsck& found) {
+    std::optional<typename R::Reply> known;
+    auto reply = co_await client.metadata.caller().query(group, request);
+    if (reply) known = std::move(*reply);
+    else if (reply.code() != Code::Invalid) co_return reply.error();
+    else found.unjudged.insert(what + ": its server runs an older release");
+    co_return known;
+}
+
+// Every shard checks its own rows, and tells what crosses groups.
+Task<Result<>> look(Client& client, FsckJoin& join, std::set<std::string>& problems) {
+    for (u16 s = 0; s < client.cluster.shards(); s++) {
+        const GroupId group = groupOf(ShardId{s});
+        shard::Check check;
+        do {
+            CO_TRY(auto reply, co_await client.metadata.caller().query(group, check));
+            for (const auto& problem : reply.problems) problems.insert(shardName(s) + ": " + problem);
+            for (const auto& fact : reply.facts)
+                if (!join.take(fact))
+                    co_return Error(Code::Invalid, shardName(s) + " runs another release, whose answer this one does not know");
+            check.cursor = reply.cursor;
+        } while (!check.cursor.value.empty());
+    }
+    co_return Ok{};
+}
+
+// The coordinator's own rows; and what was locked by transactions that have ended by now, so that it must not be any more.
+Task<Result<>> askCoordinator(Client& client, const std::map<TxnId, Findings>& locks, Findings& outlived, Fsck& found) {
+    const std::string what = "the coordinator, and locks of finished operations";
+    auto next = locks.begin();
+    do {
+        cdc::Check check;
+        for (; next != locks.end() && check.txns.size() < cdc::kMaxChecked; ++next) check.txns.push_back(next->first);
+        CO_TRY(const auto reply, co_await askNewer(client, kCoordinatorGroup, check, what, found));
+        if (!reply) break;
+        for (const auto& problem : reply->problems) found.problems.insert("coordinator: " + problem);
+        for (const TxnId txn : reply->ended)
+            if (const auto locked = locks.find(txn); locked != locks.end())
+                outlived.insert(locked->second.begin(), locked->second.end());
+    } while (next != locks.end());
+    co_return Ok{};
+}
+
+Task<Result<>> askRegistry(Client& client, Fsck& found) {
+    registry::Check check;
+    const std::string what = "the registry";
+    CO_TRY(const auto reply, co_await askNewer(client, kRegistryGroup, check, what, found));
+    if (!reply) co_return Ok{};
+    for (const auto& problem : reply->problems) found.problems.insert("registry: " + problem);
+    co_return Ok{};
+}
+
+// Are the totals of a shard what its rows add up to? False: it changed while they were counted.
+Task<Result<bool>> judgeTotals(Client& client, u16 s, Fsck& found) {
+    shard::TotalsRow counted;
+    const GroupId group = groupOf(ShardId{s});
+    const std::string what = "the totals of " + shardName(s);
+    shard::CheckTotals check;
+    u64 changes = 0;
+    for (;;) {
+        CO_TRY(const auto reply, co_await askNewer(client, group, check, what, found));
+        if (!reply) co_return true;
+        const bool first = check.cursor.value.empty(), last = reply->cursor.value.empty();
+        if (first) changes = reply->changes;
+        if (!(first && last) && (changes == 0 || reply->changes != changes)) co_return false;
+        counted.fields([&](auto&... sum) { reply->counted.fields([&](const auto&... n) { ((sum += n), ...); }); });
+        if (last) {
+            if (!(counted == reply->kept))
+                found.problems.insert(shardName(s) + ": totals say " + wire::toString(reply->kept) + ", there are " +
+                                      wire::toString(counted));
+            co_return true;
+        }
+        check.cursor = reply->cursor;
+    }
+}
+
+Task<Result<>> judgeAllTotals(Client& client, Fsck& found) {
+    std::set<u16> left;
+    for (u16 s = 0; s < client.cluster.shards(); s++) left.insert(s);
+    for (int n = 0; n < kLooks && !left.empty(); n++) {
+        if (n > 0) {
+            Sleep nap(client.clock, kSecond);
+            co_await nap;
+        }
+        for (auto at = left.begin(); at != left.end();) {
+            CO_TRY(const bool judged, co_await judgeTotals(client, *at, found));
+            at = judged ? left.erase(at) : std::next(at);
+        }
+    }
+    for (const u16 s : left) found.unjudged.insert("the totals of " + shardName(s) + ": the shard is too busy");
+    co_return Ok{};
+}
+
+} // namespace
+
+Task<Result<>> fsck(Client& client, Fsck& found) {
+    CO_TRY_OK(co_await askRegistry(client, found));
+    Findings suspicious;
+    std::set<std::string> own; // what the shards say of their own rows
+    for (int n = 0; n < kLooks; n++) {
+        FsckJoin join;
+        std::set<std::string> now_own;
+        CO_TRY_OK(co_await look(client, join, now_own));
+        if (n == 0) own = std::move(now_own);
+        else std::erase_if(own, [&](const std::string& problem) { return !now_own.contains(problem); });
+        Findings now = join.findings();
+        if (n == 0) {
+            CO_TRY_OK(co_await askCoordinator(client, join.locks(), now, found));
+            suspicious = std::move(now);
+        } else {
+            for (const auto& [_, locked] : join.locks()) now.insert(locked.begin(), locked.end());
+            keepCommon(suspicious, now);
+        }
+        if (suspicious.empty() && (own.empty() || n > 0)) break;
+        if (n + 1 == kLooks) break;
+        Sleep nap(client.clock, kSecond);
+        co_await nap;
+    }
+    found.problems.merge(own);
+    for (const auto& [_, words] : suspicious) found.problems.insert(words);
+    CO_TRY_OK(co_await judgeAllTotals(client, found));
+    found.endangered = co_await findEndangered(client, 0);
+    for (const auto& shard : found.endangered.unjudged) found.unjudged.insert("files that miss blocks, on " + shard);
+    co_return Ok{};
+}
+
+} // namespace skua::cli

@@ -1,0 +1,70 @@
+// mount and umount: skua-fuse, detached.
+#include <unistd.h>
+#include <filesystem>
+#include "client/cli/all.h"
+#include "client/cli/cluster/mounts.h"
+#include "client/mounts/remount.h"
+#include "core/base/config.h"
+#include "core/net/monitor.h"
+
+namespace skua::cli {
+
+namespace {
+
+// skua-fuse does it, because it knows the options.
+int remountHere(const std::string& point, const std::vector<std::string>& options) {
+    const auto program = findProgram("skua-fuse");
+    if (!program) return fail(program.error());
+    std::vector<const char*> words{"skua-fuse", point.c_str()};
+    for (const std::string& list : options) words.insert(words.end(), {"-o", list.c_str()});
+    words.push_back(nullptr);
+    ::execv(program->c_str(), const_cast<char* const*>(words.data()));
+    return fail(*program + " cannot be run");
+}
+
+int mountHere(const Settings& settings, const std::string& point, const std::vector<std::string>& options) {
+    auto config = Config::find(settings.config);
+    if (!config) return fail(config.error().detail);
+    if (config->file().empty())
+        return fail("no cluster is configured; start one with `skua cluster up`, or name a configuration with --config FILE");
+    std::error_code ec;
+    bool remounts = false;
+    for (const client::MountWord& word : client::mountWords(options))
+        if (const auto on = word.switchedOn(); word.name == "remount") remounts = !on || *on;
+    if (remounts) return remountHere(absolutePoint(point), options);
+    auto done = mountNow(std::filesystem::absolute(config->file(), ec).string(), point, options);
+    return done ? kFine : fail(done.error().detail);
+}
+
+} // namespace
+
+void addMount(Commands& all) {
+    struct Options {
+        std::string point, monitor;
+        std::vector<std::string> options;
+        bool force = false;
+    };
+    auto m = std::make_shared<Options>();
+    Flags& mount = all.add("mount", "Mounts the file system", "skua mount ~/skua", [&all, m] {
+        if (!m->monitor.empty()) m->options.push_back("monitor=" + m->monitor);
+        return mountHere(all.settings, m->point, m->options);
+    });
+    mount.positional("DIR", m->point, "An empty directory");
+    mount.repeated("-o", m->options, "Mount options, such as ro,allow_other; `skua-fuse --help` lists them");
+    mount.option("--monitor", m->monitor, net::kMonitorHelp);
+    auto u = std::make_shared<Options>();
+    Flags& umount = all.add("umount", "Unmounts the file system after all changes are stored", "skua umount ~/skua", [&all, u] {
+        if (!all.settings.config.empty()) ::setenv("SKUA_CONFIG", all.settings.config.c_str(), 1);
+        auto done = unmountNow(u->point, u->force);
+        if (done && *done == client::Unmounted::kUnconfirmed)
+            (void)fail(u->point + " is unmounted, but its driver could not be asked whether all changes are committed");
+        if (done && *done == client::Unmounted::kStillServes)
+            print(u->point +
+                  " is unmounted and its closed files are committed; the driver runs on for open files or a copy of the mount\n");
+        return done ? kFine : fail(done.error().detail);
+    });
+    umount.positional("DIR", u->point, "The mount point");
+    umount.flag("--force", u->force, "Unmount at once, even if programs use it; their open files keep working");
+}
+
+} // namespace skua::cli

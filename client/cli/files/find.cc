@@ -1,0 +1,129 @@
+// find: paths below a directory that match.
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include <unordered_map>
+#include "client/cli/all.h"
+#include "client/cli/files/walk.h"
+#include "client/cli/status/endangered.h"
+
+namespace skua::cli {
+
+namespace {
+
+struct FindFlags {
+    std::string path = "/", name, type, size, newer;
+    std::string depth;
+    bool json = false, endangered = false;
+};
+
+// Contents that miss blocks, and which of them the walk came across.
+struct Missing {
+    u32 spans = 0, unreadable = 0;
+    bool seen = false;
+};
+using MissingBlocks = std::unordered_map<u64, Missing>;
+
+// "+1M": at least; "-1M": at most; "1M": exactly.
+bool sizeMatches(const std::string& wanted, u64 bytes, u64 size) {
+    return wanted[0] == '+' ? size >= bytes : wanted[0] == '-' ? size <= bytes : size == bytes;
+}
+
+// They have no path to print.
+void tellPastOnes(const MissingBlocks& missing) {
+    u64 past = 0, unreadable = 0;
+    for (const auto& [_, m] : missing) {
+        past += !m.seen;
+        unreadable += !m.seen && m.unreadable > 0;
+    }
+    if (past == 0) return;
+    fail(fmt::format("{}, too{}", past == 1 ? "1 past version misses blocks" : fmt::format("{} past versions miss blocks", past),
+                     unreadable ? fmt::format("; {} cannot be read", unreadable) : ""));
+}
+
+Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, u32 depth) {
+    FileSystem fs(client);
+    auto path = remotePath(flags.path);
+    if (!path) co_return usage(path.error().detail);
+    MissingBlocks missing;
+    bool complete = true;
+    if (flags.endangered) {
+        const std::function<void(const shard::EndangeredContent&)> keep = [&](const shard::EndangeredContent& c) {
+            Missing& m = missing[c.content.value];
+            m.spans += c.spans;
+            m.unreadable += c.unreadable;
+        };
+        const auto judged = co_await findEndangered(client, 0, keep);
+        for (const std::string& shard : judged.unjudged) fail("files that miss blocks could not be listed on " + shard);
+        complete = judged.complete;
+    }
+    JsonList json;
+    const u64 now = wallNow().value;
+    Walk walk;
+    walk.depth_most = flags.endangered && missing.empty() ? 0 : depth;
+    walk.enter = [&](const Walked& w) {
+        const auto misses = missing.find(w.attributes.content.value);
+        if (misses != missing.end()) misses->second.seen = true;
+        else if (flags.endangered) return true;
+        const char kind = modeText(w.attributes.mode)[0] == '-' ? 'f' : modeText(w.attributes.mode)[0];
+        const std::string name = client::lastName(w.path);
+        if (!flags.name.empty() && !matches(flags.name, name)) return true;
+        if (!flags.type.empty() && flags.type[0] != kind) return true;
+        if (!flags.size.empty() && !sizeMatches(flags.size, bytes, w.attributes.size)) return true;
+        if (!flags.newer.empty() && w.attributes.mtime.value + newer_ns < now) return true;
+        if (flags.json) {
+            nlohmann::json one = toJson(w.attributes);
+            one["path"] = w.path;
+            if (flags.endangered) one["endangered_spans"] = misses->second.spans;
+            if (flags.endangered) one["unreadable_spans"] = misses->second.unreadable;
+            json.add(one);
+        } else {
+            print(shownName(w.path) + "\n");
+            if (flags.endangered && misses->second.unreadable > 0)
+                fail(w.path + ": cannot be read, because more blocks are lost than parity can replace");
+        }
+        return true;
+    };
+    auto done = co_await walkTree(fs, *path, walk);
+    if (!done) co_return fail(done.error());
+    if (flags.json) json.end();
+    if (flags.endangered && *path == "/" && depth == ~0u && walk.failures == 0) tellPastOnes(missing);
+    co_return walk.failures || !complete ? kFailed : kFine;
+}
+
+} // namespace
+
+void addFind(Commands& all) {
+    auto o = std::make_shared<FindFlags>();
+    Flags& f = all.add("find", "Finds paths by name, type, size and age", "skua find /logs --name '*.gz' --size +10M", [&all, o] {
+        u64 bytes = 0, newer = 0;
+        if (!o->size.empty()) {
+            auto parsed = parseBytes(o->size.substr(o->size[0] == '+' || o->size[0] == '-'));
+            if (!parsed) return usage("--size: " + parsed.error().detail);
+            bytes = *parsed;
+        }
+        if (!o->newer.empty()) {
+            auto parsed = parseDuration(o->newer);
+            if (!parsed) return usage("--newer: " + parsed.error().detail);
+            newer = *parsed;
+        }
+        if (!o->type.empty() && (o->type.size() != 1 || std::string("fdlpscb").find(o->type[0]) == std::string::npos))
+            return usage("--type takes one of f d l p s c b");
+        u32 depth = ~0u;
+        if (!o->depth.empty()) {
+            const auto parsed = parseCount(o->depth, 0, depth);
+            if (!parsed) return usage("--depth: " + parsed.error().detail);
+            depth = static_cast<u32>(*parsed);
+        }
+        return withClientCode(all.settings, [&](Client& client) { return find(client, *o, bytes, newer, depth); });
+    });
+    f.positional("PATH", o->path, "Directory to search (default: /)", false);
+    f.option("--name", o->name, "Pattern for the name, such as '*.jpg'");
+    f.option("--type", o->type, "f: files, d: directories, l: symbolic links");
+    f.option("--size", o->size, "+10M: at least, -4K: at most, 0: exactly this size");
+    f.option("--newer", o->newer, "Changed within this time: 30s, 5m, 12h, 7d");
+    f.option("--depth", o->depth, "Number of levels below PATH (default: all)");
+    f.flag("--endangered", o->endangered, "Only files that miss blocks, and may be lost with the next disk");
+    f.flag("--json", o->json, "Print JSON");
+}
+
+} // namespace skua::cli

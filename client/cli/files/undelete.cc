@@ -1,0 +1,116 @@
+// undelete: removed names and earlier contents come back.
+#include "client/tree/undelete.h"
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include "client/cli/all.h"
+#include "client/cli/mount_path.h"
+#include "client/cli/times.h"
+
+namespace skua::cli {
+
+namespace {
+
+struct UndeleteFlags {
+    std::string path, to, at;
+    u64 number = 0;
+    bool recursive = false, json = false;
+    const Flags* given = nullptr;
+    const std::string& target() const { return to.empty() ? path : to; }
+};
+
+std::string countedNames(u64 count) { return fmt::format("{} name{}", count, count == 1 ? "" : "s"); }
+
+int undeleteFailed(const Error& error, const UndeleteFlags& flags) {
+    if (error.code != Code::Exists) return fail(error);
+    if (!flags.to.empty()) return fail(told(error) + "; --to needs a name that is free");
+    return fail(told(error) + "; `--to PATH` restores the earlier one under another name" +
+                (flags.recursive || flags.number > 0 || !flags.at.empty() ? "" : ", and `--number N` replaces a file"));
+}
+
+Task<int> undeleteVersion(Client& client, const UndeleteFlags& flags, client::UndeleteRequest request) {
+    FileSystem fs(client);
+    const auto place = co_await client::undelete(fs, request);
+    if (!place) co_return undeleteFailed(place.error(), flags);
+    const auto now = co_await fs.stat(*place, client::Follow::kNotLast);
+    if (now && now->inode.isDirectory())
+        fail(fmt::format("{0} is restored, but empty. To restore everything that was in it: skua undelete -r {0}",
+                         shellQuoted(flags.target())));
+    if (flags.json) print(nlohmann::json{{"restored", 1}});
+    co_return kFine;
+}
+
+void tellUndeleted(const UndeleteFlags& flags, const client::Undeleted& done) {
+    if (flags.json) {
+        nlohmann::json out{{"restored", done.restored}, {"taken", done.taken}, {"left", done.left}};
+        if (done.moment) out["moment_ns"] = done.moment->value;
+        return print(out);
+    }
+    if (!done.moment) return;
+    const std::string path = shellQuoted(flags.target());
+    print(fmt::format("restored {} of {} as it was at {}{}\n", countedNames(done.restored), path, exactTime(*done.moment),
+                      flags.at.empty() ? ", when its removal began" : ""));
+    if (done.taken > 0) print(fmt::format("not restored, because the name exists: {}\n", countedNames(done.taken)));
+    if (done.left > 0)
+        print(
+            fmt::format("not restored, because removed on another occasion: {}; `skua versions -r {}` lists them, and --at TIME "
+                        "chooses another moment\n",
+                        countedNames(done.left), path));
+}
+
+Task<int> undeleteAll(Client& client, const UndeleteFlags& flags, client::UndeleteRequest request) {
+    FileSystem fs(client);
+    client::Undeleted result;
+    const auto done = co_await client::undeleteTree(fs, request, result);
+    if (done.code() == Code::Conflict && result.moment)
+        co_return fail(
+            fmt::format("{0} exists and is not empty, so nothing was restored. `skua versions -r {0}` lists the names that "
+                        "were removed in it; `skua undelete -r --at {1} {0}` restores the last ones",
+                        shellQuoted(flags.path), exactTime(*result.moment)));
+    if (!done && result.restored > 0) co_return fail(told(done.error()) + "; run the command again to restore the rest");
+    if (!done) co_return undeleteFailed(done.error(), flags);
+    tellUndeleted(flags, result);
+    co_return kFine;
+}
+
+int runUndelete(Settings settings, const UndeleteFlags& flags) {
+    auto from = clusterPath(flags.path);
+    if (!from) return usage(from.error().detail);
+    client::UndeleteRequest request{from->path, "", flags.number};
+    if (flags.given->given("--at")) {
+        if (flags.number > 0 && !flags.recursive) return usage("--number and --at each choose a version; use only one");
+        const auto at = parseTime(flags.at);
+        if (!at) return usage("--at: " + at.error().detail);
+        request.at = *at;
+    }
+    if (auto chosen = useClusterOf(*from, settings); !chosen) return fail(chosen.error().detail);
+    if (flags.given->given("--to")) {
+        const auto to = clusterPath(flags.to);
+        if (!to) return usage("--to: " + to.error().detail);
+        request.to = to->path;
+        // The version stays in its cluster, so a mount of another one must be refused.
+        if (const auto config = Config::find(settings.config); config && !to->point.empty()) settings.config = config->file();
+        if (!useClusterOf(*to, settings))
+            return fail(fmt::format("--to: {} is not known to be in the cluster of {}; restore it there, and copy it", flags.to,
+                                    flags.path));
+    }
+    return withClientCode(settings, [&](Client& client) {
+        return flags.recursive ? undeleteAll(client, flags, request) : undeleteVersion(client, flags, request);
+    });
+}
+
+} // namespace
+
+void addUndelete(Commands& all) {
+    auto o = std::make_shared<UndeleteFlags>();
+    Flags& f = all.add("undelete", "Restores removed files and directories, or an earlier version of a file",
+                       "skua undelete -r /photos", [&all, o] { return runUndelete(all.settings, *o); });
+    o->given = &f;
+    f.positional("PATH", o->path, "Path that the file or directory had, in SkuaFS or on a mount");
+    f.flag("-r,--recursive", o->recursive, "Restore a removed or emptied directory as it was when its removal began");
+    f.option("--to", o->to, "Restore under this path, which must not exist; PATH stays as it is");
+    f.option("--number", o->number, "Number of the version, as `skua versions` shows it; 0: the one that was removed last");
+    f.option("--at", o->at, "Restore what was there at this time: @SECONDS, 2026-11-22T13:05:07");
+    f.flag("--json", o->json, "Print JSON");
+}
+
+} // namespace skua::cli

@@ -1,0 +1,108 @@
+// versions: what a name was, and what a file contained, while retention lasts.
+#include <fmt/format.h>
+#include <cstdio>
+#include <nlohmann/json.hpp>
+#include "client/cli/all.h"
+#include "client/cli/mount_path.h"
+#include "client/cli/times.h"
+#include "client/tree/past_walk.h"
+
+namespace skua::cli {
+
+namespace {
+
+Task<Result<bool>> showRemoved(client::PastName name, JsonList* json) {
+    const shard::PastEntry& version = name.version;
+    const std::string& program = version.ending.remover.program;
+    const bool directory = version.inode.isDirectory();
+    if (json)
+        json->add({{"path", name.path},
+                   {"kind", directory ? "directory" : "file"},
+                   {"inode", version.inode.value},
+                   {"until_ns", version.until.value},
+                   {"kept_until_ns", version.purge.value},
+                   {"program", program},
+                   {"exists", name.taken}});
+    else
+        print(fmt::format("{}  {:<15}  {}{}{}\n", exactTime(version.until), program.empty() ? "-" : shownName(program),
+                          shownName(name.path), directory ? "/" : "", name.taken ? "  (exists again)" : ""));
+    co_return true;
+}
+
+// Below the directory that has the path, or else the one that had it last.
+Task<Result<>> removedBelow(Client& client, std::string path, bool as_json) {
+    FileSystem fs(client);
+    CO_TRY(const client::Place place, co_await client::resolve(client.metadata, path, client::Follow::kNotLast));
+    InodeId dir = place.isDirectory() ? place.attributes->inode : InodeId{};
+    if (dir.none()) {
+        CO_TRY(const auto all, co_await fs.versions(path));
+        const auto last = std::ranges::find_if(all, &client::Version::directory);
+        if (last == all.end()) co_return Error(all.empty() && !place.exists() ? Code::NotFound : Code::NotDirectory, place.path);
+        dir = last->inode;
+    }
+    JsonList json;
+    bool any = false;
+    client::PastWalk walk;
+    walk.choose = [&](const shard::PastEntry&, bool has_one) { return (any = true) && !has_one; };
+    walk.visit = [&](client::PastName name) { return showRemoved(std::move(name), as_json ? &json : nullptr); };
+    const auto done = co_await client::walkPast(client.metadata, dir, place.path, walk);
+    if (as_json) json.end();
+    else if (done && !any) print("no removed name below " + shownName(path) + " is kept\n");
+    co_return done;
+}
+
+Task<Result<>> versions(Client& client, std::string path, bool as_json) {
+    FileSystem fs(client);
+    CO_TRY(auto all, co_await fs.versions(path));
+    nlohmann::json json = nlohmann::json::array();
+    u64 number = 0;
+    if (all.empty() && !as_json) {
+        const auto now = co_await fs.stat(path, client::Follow::kNotLast);
+        const bool directory = now && now->inode.isDirectory();
+        print(shownName(path) + " has no past versions" + (directory ? "; -r lists the names that were removed in it\n" : "\n"));
+    }
+    for (const client::Version& v : all) {
+        number++;
+        const char* kind = v.kind == client::Version::Kind::kContent ? "content" : v.directory ? "directory" : "file";
+        if (as_json) {
+            json.push_back({{"number", number},
+                            {"kind", kind},
+                            {"inode", v.inode.value},
+                            {"until_ns", v.until.value},
+                            {"kept_until_ns", v.purge.value},
+                            {"mtime_ns", v.mtime.value},
+                            {"size", v.size}});
+            continue;
+        }
+        char line[256];
+        std::snprintf(line, sizeof line, "%3llu  %-9s %12s  until %s  kept until %s\n", static_cast<unsigned long long>(number),
+                      kind, humanBytes(v.size).c_str(), humanTime(v.until).c_str(), humanTime(v.purge).c_str());
+        print(line);
+    }
+    if (as_json) print(json);
+    co_return Ok{};
+}
+
+} // namespace
+
+void addVersions(Commands& all) {
+    struct Options {
+        std::string path;
+        bool json = false, recursive = false;
+    };
+    auto o = std::make_shared<Options>();
+    Flags& f =
+        all.add("versions", "Lists past versions of a file or directory, newest first", "skua versions /report.txt", [&all, o] {
+            auto path = clusterPath(o->path);
+            if (!path) return usage(path.error().detail);
+            if (auto chosen = useClusterOf(*path, all.settings); !chosen) return fail(chosen.error().detail);
+            const auto list = o->recursive ? removedBelow : versions;
+            return withClient(all.settings, [&](Client& client) { return list(client, path->path, o->json); });
+        });
+    f.positional("PATH", o->path, "Path in SkuaFS or on a mount, also one that was removed");
+    f.flag("-r,--recursive", o->recursive,
+           "List the removed names below this directory, with the time and program of each removal");
+    f.flag("--json", o->json, "Print JSON");
+}
+
+} // namespace skua::cli

@@ -1,0 +1,103 @@
+#include "client/cli/status/endangered.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+
+namespace skua::cli {
+
+namespace {
+
+constexpr u32 kPastTheLast = 8; // ids above the highest that the map names: those disks may have been removed
+constexpr u64 kShardsAtOnce = 8;
+
+struct Asking {
+    client::Client& client;
+    const u64 end; // 0: none
+    const std::function<void(const shard::EndangeredContent&)>& each;
+    const Silent silent;
+    Endangered found;
+    Semaphore permits{kShardsAtOnce};
+};
+
+// Dead disks, and removed ones: the map does not name those any more.
+std::vector<BlockServiceId> lostDisks(client::Cluster& cluster, Silent silent) {
+    const registry::ClusterMap& map = cluster.map();
+    std::set<u32> there;
+    for (const registry::DiskRow& disk : map.disks)
+        if (disk.state != registry::DiskState::kDead && disk.state != registry::DiskState::kRemoved) there.insert(disk.id.value);
+    for (const auto& [_, disk] : cluster.services())
+        if (silent == Silent::kIsLost && !disk.up) there.erase(disk.id.value);
+    u32 last = 0;
+    for (const registry::DiskRow& disk : map.disks) last = std::max(last, disk.id.value);
+    std::vector<BlockServiceId> lost;
+    for (u32 id = 1; id <= last + kPastTheLast && lost.size() < 4'096; id++)
+        if (!there.contains(id)) lost.push_back({id});
+    return lost;
+}
+
+Task<> askShard(Asking& all, ShardId shard) {
+    auto permit = all.permits.acquire();
+    co_await permit;
+    shard::Endangered request;
+    ContentId last;
+    bool last_unreadable = false;
+    std::string why;
+    for (;;) {
+        if (all.end != 0 && all.client.clock.now().value >= all.end) {
+            all.found.complete = false;
+            break;
+        }
+        request.lost = lostDisks(all.client.cluster, all.silent);
+        auto reply = co_await all.client.metadata.caller().query(groupOf(shard), request);
+        if (!reply) {
+            why = reply.code() == Code::Invalid ? "it runs an older release" : reply.error().message();
+            break;
+        }
+        for (const shard::EndangeredContent& c : reply->contents) {
+            if (c.content != last) last_unreadable = false;
+            all.found.contents += c.content != last;
+            all.found.spans += c.spans;
+            all.found.unreadable += c.unreadable > 0 && !last_unreadable;
+            last_unreadable = last_unreadable || c.unreadable > 0;
+            last = c.content;
+            if (all.each) all.each(c);
+        }
+        if (reply->end) break;
+        if (std::pair(reply->content, reply->offset) <= std::pair(request.content, request.offset)) {
+            why = "its answers repeat themselves";
+            break;
+        }
+        request.content = reply->content;
+        request.offset = reply->offset;
+    }
+    all.permits.release();
+    if (why.empty()) co_return Ok{};
+    all.found.complete = false;
+    all.found.unjudged.insert(fmt::format("shard {}: {}", shard.value, why));
+    co_return Ok{};
+}
+
+} // namespace
+
+std::string Endangered::text() const {
+    if (contents == 0) return {};
+    const char* least = complete ? "" : "at least ";
+    std::string text =
+        fmt::format("{}{} {} blocks, and may be lost with the next disk; `skua find --endangered` lists the files\n", least,
+                    contents, contents == 1 ? "file or past version misses" : "files or past versions miss");
+    if (unreadable > 0)
+        text +=
+            fmt::format("{}{} of them cannot be read, because more blocks are lost than parity can replace\n", least, unreadable);
+    return text;
+}
+
+Task<Endangered> findEndangered(client::Client& client, u64 limit_ns, std::function<void(const shard::EndangeredContent&)> each,
+                                Silent silent) {
+    Asking all{client, limit_ns == 0 ? 0 : client.clock.now().value + limit_ns, each, silent, {}};
+    TaskGroup shards;
+    for (u16 s = 0; s < client.cluster.shards(); s++) shards.spawn(askShard(all, ShardId{s}));
+    co_await shards.all();
+    co_return std::move(all.found);
+}
+
+} // namespace skua::cli

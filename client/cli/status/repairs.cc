@@ -1,0 +1,131 @@
+#include "client/cli/status/repairs.h"
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+#include "client/cli/command.h"
+
+namespace skua::cli {
+
+namespace {
+
+constexpr u64 kShardsAtOnce = 8;
+
+struct Asking {
+    client::Client& client;
+    const std::vector<BlockServiceId> disks;
+    RepairReport found;
+    Semaphore permits{kShardsAtOnce};
+};
+
+Task<> askShard(Asking& all, ShardId shard) {
+    auto permit = all.permits.acquire();
+    co_await permit;
+    shard::GetRepairs ask;
+    ask.disks = all.disks;
+    const auto reply = co_await all.client.metadata.caller().query(groupOf(shard), std::move(ask));
+    shard::GetMoves about;
+    const auto moves = co_await all.client.metadata.caller().query(groupOf(shard), about);
+    all.permits.release();
+    RepairReport& r = all.found;
+    if (moves) { // an earlier release moves nothing
+        r.moves.under_way += moves->under_way;
+        r.moves.blocks_per_hour += moves->blocks_per_hour;
+        r.moves.bytes_per_s += moves->bytes_per_s;
+    }
+    if (!reply || reply->referred.size() != all.disks.size()) {
+        r.known = r.complete = false;
+        co_return Ok{};
+    }
+    r.spans += reply->spans;
+    r.blocked += reply->blocked;
+    r.unreadable += reply->unreadable;
+    r.under_way += reply->under_way;
+    r.spans_per_hour += reply->spans_per_hour;
+    r.bytes_per_s += reply->bytes_per_s;
+    r.complete = r.complete && reply->complete;
+    for (std::size_t i = 0; i < all.disks.size(); i++)
+        if (reply->referred[i]) r.referred.insert(all.disks[i].value);
+    co_return Ok{};
+}
+
+std::string inWords(u64 seconds) {
+    if (seconds < 90) return fmt::format("{} s", seconds);
+    if (seconds < 90 * 60) return fmt::format("{} minutes", (seconds + 30) / 60);
+    return fmt::format("{} hours", (seconds + 1800) / 3600);
+}
+
+} // namespace
+
+Task<RepairReport> askRepairs(client::Client& client, std::vector<BlockServiceId> disks) {
+    Asking all{client, std::move(disks), {}};
+    TaskGroup shards;
+    for (u16 s = 0; s < client.cluster.shards(); s++) shards.spawn(askShard(all, ShardId{s}));
+    co_await shards.all();
+    co_return std::move(all.found);
+}
+
+u64 RepairReport::secondsLeft() const {
+    return complete && spans > 0 && spans_per_hour > 0 ? std::max<u64>(1, spans * 3600 / spans_per_hour) : 0;
+}
+
+std::string RepairReport::text() const {
+    std::string text;
+    if (spans > 0) {
+        text += fmt::format("repair: {}{} {} of files to go", complete ? "" : "at least ", spans, spans == 1 ? "part" : "parts");
+        if (bytes_per_s > 0) text += fmt::format(", {} a second", humanBytes(bytes_per_s));
+        if (const u64 left = secondsLeft()) text += fmt::format(", about {} left", inWords(left));
+        text += "\n";
+    }
+    if (blocked > 0)
+        text += fmt::format(
+            "repair waits: for {} {} of files there is no failure domain left that takes blocks; bring a disk back, or add one "
+            "in "
+            "another domain\n",
+            blocked, blocked == 1 ? "part" : "parts");
+    return text;
+}
+
+nlohmann::json RepairReport::json() const {
+    const u64 left = secondsLeft();
+    return {{"spans", spans},
+            {"waiting_for_domains", blocked},
+            {"unreadable_spans", unreadable},
+            {"under_way", under_way},
+            {"spans_per_hour", spans_per_hour},
+            {"bytes_per_s", bytes_per_s},
+            {"seconds_left", left ? nlohmann::json(left) : nlohmann::json()}, // null: not known
+            {"complete", complete},
+            {"rebalancing",
+             {{"under_way", moves.under_way}, {"blocks_per_hour", moves.blocks_per_hour}, {"bytes_per_s", moves.bytes_per_s}}}};
+}
+
+std::vector<BlockServiceId> disksToEmpty(const registry::ClusterMap& map) {
+    std::vector<BlockServiceId> disks;
+    for (const registry::DiskRow& disk : map.disks)
+        if ((disk.state == registry::DiskState::kDead || disk.state == registry::DiskState::kDraining) && disks.size() < 4'096)
+            disks.push_back(disk.id);
+    return disks;
+}
+
+std::set<u32> forgetLost(registry::ClusterMap& map, const RepairReport& repairs, client::Cluster& cluster) {
+    std::set<u32> gone;
+    if (!repairs.known) return gone;
+    const auto& services = cluster.services();
+    const auto up = [&](BlockServiceId id) {
+        const auto at = services.find(id.value);
+        return at != services.end() && at->second.up;
+    };
+    for (const registry::DiskRow& disk : map.disks)
+        if (disk.state == registry::DiskState::kDead && !up(disk.id) && !repairs.referred.contains(disk.id.value))
+            gone.insert(disk.id.value);
+    std::erase_if(map.disks, [&](const registry::DiskRow& disk) { return gone.contains(disk.id.value); });
+    std::erase_if(map.servers, [&](const registry::ServerRow& server) {
+        if (server.role != registry::ServerRole::kBlocks) return false;
+        const auto hint = cluster.serverHints().find(server.id.value);
+        if (hint == cluster.serverHints().end() || hint->second.up) return false;
+        return std::ranges::none_of(map.disks, [&](const registry::DiskRow& disk) { return disk.server == server.id; });
+    });
+    return gone;
+}
+
+} // namespace skua::cli

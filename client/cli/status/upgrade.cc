@@ -1,0 +1,136 @@
+#include "client/cli/status/upgrade.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+
+namespace skua::cli {
+
+namespace {
+
+using registry::Behind;
+
+const registry::ServerRow* rowOf(const registry::ClusterMap& map, ServerId id) {
+    const auto at = std::ranges::find(map.servers, id, &registry::ServerRow::id);
+    return at == map.servers.end() ? nullptr : &*at;
+}
+
+std::string whyOf(const registry::ServerRow& row, const registry::ServerLevel& s) {
+    switch (s.behind) {
+        case Behind::kNothing: break;
+        case Behind::kRelease: return row.name + " runs an earlier release";
+        case Behind::kAway:
+            return fmt::format("{} at {} has not responded for {}", row.name, row.address.text, spanText(s.silent_ms));
+        case Behind::kFolder:
+            return row.name + " has not written the level into its folder yet; if this takes long, its log says why";
+    }
+    return {};
+}
+
+std::string stateOf(const registry::ServerLevel& s) {
+    if (s.behind == Behind::kAway) return "no response for " + spanText(s.silent_ms);
+    if (s.release.empty()) return "an earlier release";
+    return fmt::format("release {}, knows level {}{}", s.release, s.level,
+                       s.behind == Behind::kFolder ? "; not yet in its folder" : "");
+}
+
+// What is away comes first: nobody should restart a second server meanwhile.
+std::string nextFor(const UpgradeFacts& facts, const registry::ServerRow& row, Behind behind) {
+    const std::string here = facts.restart ? facts.restart(row.name) : std::string();
+    if (!here.empty()) return here;
+    const std::string where = row.name + " at " + row.address.text;
+    if (behind == Behind::kRelease)
+        return fmt::format("install this release on the machine of {}, and restart the server", where);
+    if (row.role != registry::ServerRole::kBlocks)
+        return fmt::format("start {}; if it is lost for good: skua admin replace-server {} --with ANOTHER", where, row.name);
+    std::string lost;
+    for (const registry::DiskRow& disk : facts.map.disks)
+        if (disk.server == row.id)
+            lost = fmt::format("; if it is lost for good: skua admin confirm-dead --disk {}", disk.id.value);
+    return "start " + where + lost;
+}
+
+void addServers(const UpgradeFacts& facts, UpgradeReport& report) {
+    std::size_t widest = 0;
+    for (const auto& s : facts.levels->servers)
+        if (const auto* row = rowOf(facts.map, s.id)) widest = std::max(widest, row->name.size());
+    Behind first = Behind::kNothing;
+    for (const registry::ServerLevel& s : facts.levels->servers) {
+        const registry::ServerRow* row = rowOf(facts.map, s.id);
+        if (!row) continue;
+        const std::string why = whyOf(*row, s);
+        const bool told = !s.release.empty();
+        report.servers.push_back({{"name", row->name}, {"address", row->address.text}, {"waits", why}});
+        nlohmann::json& one = report.servers.back();
+        one["release"] = told ? nlohmann::json(s.release) : nlohmann::json();
+        one["level"] = told ? nlohmann::json(s.level) : nlohmann::json();
+        one["format"] = told ? nlohmann::json(s.format) : nlohmann::json();
+        report.table += fmt::format("{:<{}}  {}\n", row->name, widest, stateOf(s));
+        if (why.empty()) continue;
+        report.waits.push_back(why);
+        report.wants_attention = report.wants_attention || s.behind != Behind::kFolder; // that takes some seconds
+        if (first != Behind::kNothing && (first == Behind::kAway || s.behind != Behind::kAway)) continue;
+        if (s.behind != Behind::kFolder) report.next = nextFor(facts, *row, first = s.behind);
+    }
+}
+
+} // namespace
+
+std::string spanText(u64 ms) {
+    const u64 s = (ms + 999) / 1000;
+    if (s < 120) return fmt::format("{} second{}", s, s == 1 ? "" : "s");
+    if (s < 120 * 60) return fmt::format("{} minutes", (s + 30) / 60);
+    return fmt::format("{} hours", (s + 1800) / 3600);
+}
+
+UpgradeReport reportUpgrade(const UpgradeFacts& facts) {
+    UpgradeReport report;
+    report.servers = nlohmann::json::array();
+    if (!facts.levels) {
+        report.under_way = true;
+        const std::string who = facts.registry.empty() ? "" : ", " + facts.registry + ",";
+        report.headline = fmt::format(
+            "The cluster has level {}. The registry's leader{} runs an earlier release, which does not know the releases of the "
+            "others.",
+            report.level, who);
+        for (const registry::ServerRow& row : facts.map.servers)
+            if (row.name == facts.registry) report.next = nextFor(facts, row, Behind::kRelease);
+        return report;
+    }
+    const registry::GetLevels::Reply& l = *facts.levels;
+    report.level = l.level;
+    addServers(facts, report);
+    u32 groups = l.ready;
+    for (const auto& s : l.servers)
+        if (s.groups != 0) groups = std::min(groups, s.groups);
+    report.under_way = !report.waits.empty() || l.ready < l.level || groups < l.ready || l.newest > l.level;
+    if (l.newest <= l.level && l.ready == l.level) report.wants_attention = false; // a silent server delays nothing
+    report.wants_attention = report.wants_attention || (l.hold.held && l.newest > l.level);
+    const std::string has = fmt::format("The cluster has level {}", l.level);
+    u32 next = l.newest; // the highest that every server knows, once they all know a later one
+    for (const registry::ServerLevel& server : l.servers)
+        if (server.level > l.level) next = std::min(next, server.level);
+    if (l.ready < l.level) {
+        report.headline = fmt::format("{}, and will use it when all servers have written it into their folders.", has);
+    } else if (groups < l.ready) {
+        report.headline = fmt::format("{}; its metadata groups are switching to it.", has);
+    } else if (l.newest <= l.level) {
+        report.headline = has + (report.waits.empty() ? ", and no server knows a later one, so there is nothing to do." : ".");
+    } else if (!report.waits.empty()) {
+        report.headline = fmt::format("{}. Level {} begins when every server knows it.", has, next);
+    } else {
+        report.next = "skua admin upgrade --finish";
+        if (l.hold.held)
+            report.headline =
+                fmt::format("{}. Every server knows level {}, but an administrator has stopped it with --hold.", has, next);
+        else
+            report.headline = fmt::format("{}. Every server knows level {}, which begins {}.", has, next,
+                                          l.rises_in_ms ? "in " + spanText(l.rises_in_ms) : "in ten minutes");
+        if (l.rises_in_ms > 11 * kMinute / kMillisecond)
+            report.headline +=
+                " It waits a day after the last client of an earlier release, because such clients cannot read "
+                "files that are edited at that level. Upgrade all clients first.";
+    }
+    return report;
+}
+
+} // namespace skua::cli

@@ -1,0 +1,43 @@
+// Spread: whether a new directory stays in the shard of its parent, which makes it in one step, or goes where the coordinator
+// puts it, which takes several.
+//
+// It stays, unless that shard has clearly more inodes than the others. How many each has is asked now and then, in the
+// background. (A shard to which several clients write at once refuses by itself: shard/sharing/writers.h.)
+#pragma once
+
+#include <vector>
+#include "client/map/cluster.h"
+#include "core/async/sync.h"
+#include "core/net/group_caller.h"
+
+namespace skua::client {
+
+class Spread {
+public:
+    Spread(Clock& clock, Cluster& cluster, net::GroupCaller& caller) : clock_(clock), cluster_(cluster), caller_(caller) {}
+    bool stays(InodeId dir);
+    // Shards may make and remove directories without the coordinator: the cluster has that level. Asked in the background.
+    bool mayUseShards();
+    // The cluster has at least this level, as far as is known. If not, the registry is asked in the background.
+    bool hasLevel(u32 level);
+    Task<> stopped();
+
+private:
+    Task<> count(ShardId shard);
+    Task<> askLevel(u32 wanted);
+    Task<bool> shardsHaveLevel();
+
+    Clock& clock_;
+    Cluster& cluster_;
+    net::GroupCaller& caller_;
+    std::vector<u64> inodes_; // by shard, as counted last
+    Monotonic countedAt_, levelAt_;
+    u32 level_ = 0;
+    bool askingLevel_ = false;
+    TaskGroup tasks_;
+};
+
+// Has this one clearly more than the others?
+bool isCrowded(const std::vector<u64>& inodes, ShardId shard);
+
+} // namespace skua::client

@@ -1,0 +1,76 @@
+#include "client/mounts/mount_table.h"
+
+#include <fcntl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <cstdlib>
+#include <fstream>
+#include <string_view>
+
+namespace skua::client {
+
+namespace {
+
+// Both tables write a space as "\040".
+std::string tableWord(const std::string& text) {
+    std::string out;
+    for (std::size_t i = 0; i < text.size(); i++) {
+        if (text[i] == '\\' && i + 3 < text.size()) {
+            out += static_cast<char>(std::strtol(text.substr(i + 1, 3).c_str(), nullptr, 8));
+            i += 3;
+        } else {
+            out += text[i];
+        }
+    }
+    return out;
+}
+
+bool inUtab(const std::string& point) {
+    std::ifstream in("/run/mount/utab");
+    for (std::string word; in >> word;)
+        if (tableWord(word) == "TARGET=" + point) return true;
+    return false;
+}
+
+} // namespace
+
+MountLine mountLineOf(const std::string& point) {
+    constexpr std::string_view kOwner = ",user_id=";
+    std::ifstream in("/proc/self/mounts");
+    MountLine found;
+    for (std::string source, at, type, rest; in >> source >> at >> type && std::getline(in, rest);) {
+        if (tableWord(at) != point) continue;
+        found = {tableWord(source), type};
+        if (const auto owner = rest.find(kOwner); owner != rest.npos)
+            found.owner = static_cast<uid_t>(std::strtoul(rest.c_str() + owner + kOwner.size(), nullptr, 10));
+    }
+    return found;
+}
+
+void noteInUtab(const std::string& source, const std::string& point, const std::string& options) {
+    if (geteuid() != 0 || access("/sbin/umount.fuse.skua", X_OK) != 0 || inUtab(point)) return;
+    runQuietly({"/bin/mount", "--fake", "-i", "-c", "-t", kMountType, "-o", options, "--", source, point});
+}
+
+void removeFromUtab(const std::string& point) {
+    if (geteuid() == 0 && inUtab(point)) runQuietly({"/bin/umount", "--fake", "-i", "-c", "--", point});
+}
+
+int runQuietly(const std::vector<std::string>& command) {
+    std::vector<char*> argv;
+    for (const auto& word : command) argv.push_back(const_cast<char*>(word.c_str()));
+    argv.push_back(nullptr);
+    const pid_t pid = fork();
+    if (pid < 0) return 1;
+    if (pid == 0) {
+        const int null = ::open("/dev/null", O_RDWR);
+        for (int fd : {0, 1, 2}) dup2(null, fd);
+        execvp(argv[0], argv.data());
+        _exit(127);
+    }
+    int status = 0;
+    waitpid(pid, &status, 0);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+}
+
+} // namespace skua::client

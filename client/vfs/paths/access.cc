@@ -1,0 +1,76 @@
+#include "client/vfs/paths/access.h"
+
+#include <sys/stat.h>
+
+namespace skua::client {
+
+Access inheritFrom(const Attributes& dir, const std::string& defaults, Owner owner, u32 mode, u32 umask) {
+    Access is{owner, mode & 07777, {}};
+    if (dir.mode & S_ISGID) {
+        is.owner.gid = dir.gid;
+        if (S_ISDIR(mode)) is.mode |= S_ISGID;
+    }
+    std::optional<Acl> acl = Acl::parse(defaults);
+    is.mode &= acl ? 07000 | acl->mode() : ~umask;
+    if (!acl) return is;
+    if (S_ISDIR(mode)) is.acls.push_back({kDefaultAcl, {defaults}});
+    acl->setMode(is.mode);
+    if (acl->saysMoreThanMode()) is.acls.push_back({kAccessAcl, {acl->bytes()}});
+    return is;
+}
+
+Task<Result<Attributes>> passOn(Metadata& metadata, Access access, Attributes made) {
+    if (access.acls.empty()) co_return made;
+    for (const shard::Xattr& acl : access.acls) {
+        CO_TRY_OK(co_await metadata.setXattr(made.inode, acl.name, acl.value.value, shard::XattrMode::kAny));
+    }
+    shard::SetAttr set;
+    set.inode = made.inode;
+    set.mode = access.mode;
+    auto done = co_await metadata.setAttr(set);
+    co_return done;
+}
+
+Task<Result<std::string>> defaultAclOf(Metadata& metadata, InodeId dir) {
+    const std::string name = kDefaultAcl;
+    auto acl = co_await metadata.getXattr(dir, name);
+    if (acl.code() == Code::NoAttribute) co_return std::string();
+    co_return acl;
+}
+
+Task<Result<Access>> accessIn(Metadata& metadata, InodeId dir, Creator creator, u32 type) {
+    CO_TRY(const Attributes parent, co_await metadata.getAttr(dir));
+    std::string defaults;
+    if (type != S_IFLNK) { CO_TRY(defaults, co_await defaultAclOf(metadata, dir)); }
+    Access access = inheritFrom(parent, defaults, creator.owner, type | (type == S_IFREG ? 0666 : 0777), creator.umask);
+    if (creator.mode) access.mode = (access.mode & S_ISGID) | (*creator.mode & 07777);
+    // A setgid program must not run with a group that its creator did not choose.
+    if (type == S_IFREG && access.owner.gid != creator.owner.gid && creator.owner.uid != 0) access.mode &= ~u32{S_ISGID};
+    co_return access;
+}
+
+Task<Result<Attributes>> makeDirectory(Metadata& metadata, InodeId dir, std::string name, Access access) {
+    CO_TRY(const Attributes made, co_await metadata.mkdir(dir, name, access.modeAtFirst(), access.owner));
+    auto complete = co_await passOn(metadata, access, made);
+    if (!complete) (void)co_await metadata.rmdir(dir, name);
+    co_return complete;
+}
+
+Task<Result<std::vector<shard::Xattr>>> xattrsOf(Metadata& metadata, Attributes attributes) {
+    CO_TRY(const auto names, co_await metadata.listXattr(attributes.inode));
+    std::vector<shard::Xattr> all;
+    for (const std::string& name : names) {
+        if (name == kUndeleteXattr) continue;
+        auto value = co_await metadata.getXattr(attributes.inode, name);
+        if (value.code() == Code::NoAttribute) continue;
+        if (!value) co_return value.error();
+        if (auto acl = Acl::parse(*value); acl && name == kAccessAcl) {
+            acl->setMode(attributes.mode);
+            *value = acl->bytes();
+        }
+        all.push_back({name, {std::move(*value)}});
+    }
+    co_return all;
+}
+
+} // namespace skua::client

@@ -1,0 +1,267 @@
+#include "fuse/cache/caches.h"
+
+#include <sys/stat.h>
+#include <algorithm>
+#include "core/base/log.h"
+#include "fuse/kernel/callers.h"
+#include "fuse/mount.h"
+
+namespace skua::fuse {
+
+namespace {
+// Of directories and symlinks. open() checks only the last name of a path (names.h), so the kernel must ask for the others often,
+// even if a watch has silently stopped.
+constexpr double kPathTimeout = 0.1;
+constexpr u64 kSizeSinksIn = 100 * kMillisecond;
+constexpr u64 kBetweenFollows = 10 * kMillisecond;
+constexpr std::size_t kMostToExpire = 1'000'000; // further names expire by themselves
+constexpr u64 kKernelFollowsWithin = 10 * kSecond;
+constexpr u64 kLastByteWithin = kSecond;
+constexpr std::size_t kFollowedAtOnce = 1024;
+
+bool showsOther(const Node& node, const Attributes& now) {
+    return node.cachedContent != now.content || node.cachedGeneration != now.generation;
+}
+} // namespace
+
+u64 Caches::attributesLast(InodeId inode) const {
+    const bool watched = mount_.client.metadata.watches().alive(inode.shard());
+    return static_cast<u64>((watched ? mount_.options.watched_attr_timeout : mount_.options.attr_timeout) * kSecond);
+}
+
+// The kernel ignores a reply if an invalidation arrives while its request is under way, and a read() then goes on with the old
+// size. So a new size is told without a timeout at first, which leaves nothing to invalidate until the kernel has taken it in.
+double Caches::attributeTimeout(Node& node) {
+    const u64 now = mount_.clock.now().value;
+    if (node.resized) {
+        if (node.sizeToldAt == 0) node.sizeToldAt = now;
+        if (now < node.sizeToldAt + kSizeSinksIn) return 0;
+        node.resized = false;
+    }
+    double seconds = node.pending || node.dropped ? mount_.options.attr_timeout : mount_.fresh(node);
+    if (node.locks) seconds = std::min(seconds, mount_.options.attr_timeout); // GETATTR also checks that they still hold
+    if (seconds > 0) node.cachedUntil = std::max(node.cachedUntil, now + static_cast<u64>((seconds + 1) * kSecond));
+    return seconds;
+}
+
+double Caches::nameTimeout(const Node& node) const {
+    const MountOptions& options = mount_.options;
+    if (node.directory() || S_ISLNK(node.attributes.mode)) return std::min(options.entry_timeout, kPathTimeout);
+    // Nodes remembers only a few names of a file with many links.
+    const bool watched = expireNames && node.attributes.nlink == 1 && mount_.client.metadata.watches().alive(node.dir.shard());
+    return watched ? options.watched_entry_timeout : options.entry_timeout;
+}
+
+void Caches::forgetAttributes(Node& node) {
+    // The kernel may not have made the inode yet, unless it is open. Then the repeated notice has to try again.
+    if (node.handles > 0) node.cachedUntil = 0;
+    node.sizeToldAt = 0;
+    // Its pages stay (a negative offset), so this waits for nobody.
+    if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
+}
+
+// The kernel takes a size only together with the last byte, which could go over a change that a program has made in a mapping.
+Task<> Caches::raiseSize(NodePtr node) {
+    const std::shared_ptr<Content> content = node->content;
+    const u64 changed = node->changed;
+    const Attributes before = node->attributes;
+    const auto undisturbed = [&] {
+        return node->editors == 0 && node->changed == changed && !content->dirty() && !showsOther(*node, before) &&
+               !showsOther(*node, node->attributes);
+    };
+    if (!node->resized || before.size == 0 || !content || !offThread || !undisturbed()) co_return Ok{};
+    const u64 until = mount_.clock.now().value + kLastByteWithin;
+    const client::FileReader::Gone late = [&] { return mount_.clock.now().value >= until; };
+    const auto last = co_await content->read(before.size - 1, 1, &late);
+    if (!last || last->empty() || !undisturbed()) co_return Ok{};
+    const Job store = [ino = node->ino, at = before.size - 1, byte = *last->front().data()](const Session& session) {
+        session.storeByte(ino, at, byte);
+    };
+    co_await offThread(store);
+    if (!undisturbed()) (void)co_await mount_.dropPages(node->ino);
+    co_return Ok{};
+}
+
+Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
+    // Direct handles use no pages, unless they are mapped.
+    if (!showsOther(*node, now) || (node->direct > 0 && node->editors == 0) || !mount_.dropPages) co_return Ok{};
+    CO_TRY_OK(co_await mount_.dropPages(node->ino));
+    node->cachedContent = now.content;
+    node->cachedGeneration = now.generation;
+    co_await raiseSize(node);
+    co_return Ok{};
+}
+
+bool Caches::follows(const Node& node) const {
+    const bool pages = node.editors > 0 || node.handles > node.direct;
+    return pages && node.content && !node.pending && !node.dropped && mount_.dropPages;
+}
+
+Task<> Caches::followAll(std::vector<NodePtr> nodes) {
+    std::erase_if(nodes, [&](const NodePtr& node) { return node->locks || !follows(*node); });
+    for (std::size_t from = 0; from < nodes.size(); from += kFollowedAtOnce) {
+        std::vector<InodeId> inodes;
+        for (std::size_t i = from; i < std::min(nodes.size(), from + kFollowedAtOnce); i++) inodes.push_back(nodes[i]->id);
+        const auto now = co_await mount_.client.metadata.getAttrs(std::move(inodes));
+        for (std::size_t i = 0; now && i < now->size(); i++)
+            if ((*now)[i] && showsOther(*nodes[from + i], *(*now)[i])) follow(nodes[from + i]);
+    }
+    co_return Ok{};
+}
+
+void Caches::follow(const NodePtr& node) {
+    if (!follows(*node)) return;
+    node->followAgain = true;
+    if (node->following) return;
+    node->following = std::make_shared<Event>();
+    mount_.start(dropOldPages(node));
+}
+
+Task<> Caches::dropOldPages(NodePtr node) {
+    const std::shared_ptr<Event> round = node->following;
+    const auto listed = followed_.insert(followed_.end(), node);
+    node->followAgain = false;
+    const u64 changed = node->changed;
+    const auto heard = co_await mount_.refreshNow(node);
+    if (heard && node->changed != changed) node->followAgain = true; // the answer was ignored
+    // Dropping pages makes the kernel ignore a new size that a read() is just asking for. If the file is only read, that is left
+    // out while the size keeps changing, and if the kernel asks by itself: then it drops the pages, too.
+    const bool yields = node->editors == 0 && node->resized;
+    if (yields && node->sizeToldAt == 0) {
+        Sleep quiet(mount_.clock, kBetweenFollows);
+        co_await quiet;
+    }
+    if (!yields || (node->sizeToldAt == 0 && !node->followAgain)) (void)co_await showAnew(node, node->attributes);
+    node->following.reset();
+    round->set();
+    Sleep nap(mount_.clock, kBetweenFollows);
+    co_await nap;
+    followed_.erase(listed);
+    if (node->followAgain) follow(node);
+    co_return Ok{};
+}
+
+Task<> Caches::writeBack(NodePtr node) {
+    if (node->editors == 0 || !offThread) co_return Ok{};
+    for (bool written = false; !written;) { // without a limit, because the pages must not be lost
+        const auto dropped = co_await mount_.dropPages(node->ino);
+        written = dropped.has_value();
+    }
+    co_return Ok{};
+}
+
+Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
+    if (node->editors == 0 || !offThread) co_return false;
+    for (const auto& [_, handle] : mount_.openFiles.all())
+        if (handle->node == node && handle->edits()) processes.insert(handle->opener);
+    bool mapped = false;
+    const Job job = [&processes, &mapped, ino = node->ino](const Session&) {
+        const auto may_have_mapped = [ino](pid_t pid) {
+            const auto inodes = callers::sharedMappings(pid);
+            return !inodes || inodes->contains(ino);
+        };
+        mapped = std::ranges::any_of(processes, may_have_mapped);
+    };
+    co_await offThread(job);
+    if (mapped) co_await writeBack(node);
+    co_return mapped;
+}
+
+// Programs compare stat() of a lock file with fstat(), so expiry is not enough for its names: a lookup that is under way can
+// make a name valid again, and kernels before Linux 6.5 cannot expire names.
+Task<> Caches::removeIfStale(NodePtr node, Name name) {
+    const auto named = co_await mount_.client.metadata.checkNamed(name.dir, name.name, node->id);
+    if (named) co_return Ok{};
+    if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !offThread) {
+        expire(name);
+        co_return Ok{};
+    }
+    const Job job = [&name](const Session& session) { session.removeName(Nodes::inoOf(name.dir), name.name); };
+    co_await offThread(job);
+    co_return Ok{};
+}
+
+// The round that is running may have asked the shard before the last notice came.
+Task<> Caches::awaitFollowed(NodePtr node, u64 until) {
+    for (int rounds = 0; rounds < 2 && mount_.clock.now().value < until; rounds++) {
+        if (!node->following && node->followAgain) follow(node);
+        const std::shared_ptr<Event> round = node->following;
+        if (!round) break;
+        auto waiting = round->wait(mount_.clock, until - std::min(until, mount_.clock.now().value));
+        (void)co_await waiting;
+    }
+    co_return Ok{};
+}
+
+Task<> Caches::catchUp(NodePtr locked) {
+    TaskGroup all;
+    all.spawn(mount_.client.metadata.watches().catchUp());
+    for (const Node::Used& used : std::vector(locked->used))
+        if (mount_.clock.now().value < used.until) all.spawn(removeIfStale(locked, used.name));
+    (void)co_await all.all();
+    const u64 until = mount_.clock.now().value + kKernelFollowsWithin, round = roundsBegun_ + !toExpire_.empty();
+    for (const NodePtr& node : std::list(followed_)) all.spawn(awaitFollowed(node, until));
+    for (u64 now = 0; roundsTold_ < round && (now = mount_.clock.now().value) < until;) {
+        auto waiting = told_.wait(mount_.clock, until - now);
+        (void)co_await waiting;
+    }
+    (void)co_await all.all();
+    if (mount_.clock.now().value >= until)
+        log::warn("a lock was granted before the kernel had dropped all old names and pages path={}",
+                  mount_.nodes.pathOf(locked));
+    co_return Ok{};
+}
+
+void Caches::drop(Node& node, bool has_no_xattrs) {
+    node.heardAt = 0;
+    if (!has_no_xattrs) node.bareUntil = 0;
+    if (!has_no_xattrs || node.acls.any()) node.acls.until = 0;
+    if (mount_.clock.now().value < node.cachedUntil) forgetAttributes(node);
+    if (follows(node) && !node.locks) follow(mount_.nodes.of(node.ino)); // a lock drops old pages by itself
+}
+
+void Caches::changed(const shard::Notice& notice) {
+    lastNotice_[notice.inode.shard()] = mount_.nodes.tick();
+    if (notice.kind != shard::NoticeKind::kName) {
+        mount_.client.metadata.doubtPolicyOf(notice.inode);
+        if (const NodePtr node = mount_.nodes.find(notice.inode)) drop(*node, notice.kind == shard::NoticeKind::kBareInode);
+        return;
+    }
+    const NodePtr known = mount_.nodes.hinted(notice.inode, notice.name);
+    if (mount_.options.negative_timeout > 0 || (known && known->id != notice.target)) expire({notice.inode, notice.name});
+}
+
+void Caches::missed(ShardId shard) {
+    lastNotice_[shard] = mount_.nodes.tick();
+    const u64 now = mount_.clock.now().value;
+    for (const NodePtr& node : mount_.nodes.all()) {
+        if (node->id.shard() == shard) drop(*node, false);
+        for (const Node::Used& used : node->used)
+            if (used.name.dir.shard() == shard && now < used.until) expire(used.name);
+    }
+}
+
+u64 Caches::lastNotice(ShardId shard) const {
+    const auto found = lastNotice_.find(shard);
+    return found == lastNotice_.end() ? 0 : found->second;
+}
+
+void Caches::expire(const Name& name) {
+    if (!expireNames || toExpire_.size() >= kMostToExpire) return;
+    toExpire_.emplace(Nodes::inoOf(name.dir), name.name);
+    if (!std::exchange(telling_, true)) mount_.start(tellKernel());
+}
+
+Task<> Caches::tellKernel() {
+    while (!toExpire_.empty()) {
+        const KernelNames names = std::exchange(toExpire_, {});
+        roundsBegun_++;
+        co_await expireNames(names);
+        roundsTold_++;
+        told_.pulse();
+    }
+    telling_ = false;
+    co_return Ok{};
+}
+
+} // namespace skua::fuse

@@ -1,0 +1,82 @@
+// Caches: how long the kernel and the mount trust names and attributes, and how they drop them when other clients change them.
+//
+// While the watch of a shard is alive (client/meta/watches.h), they are trusted for 10 s, otherwise for one second. open() and
+// locks do not depend on any of this: they ask the shard (names.h).
+#pragma once
+
+#include <functional>
+#include <list>
+#include <set>
+#include "fuse/nodes.h"
+
+namespace skua::fuse {
+
+class Mount;
+class Session;
+
+class Caches {
+public:
+    using KernelNames = std::set<std::pair<u64, std::string>>; // the directory's number, and a name in it
+
+    explicit Caches(Mount& mount) : mount_(mount) {}
+
+    // How long attributes stay good after the shard has told them.
+    u64 attributesLast(InodeId inode) const;
+    // Seconds, for a reply to the kernel.
+    double attributeTimeout(Node& node);
+    double nameTimeout(const Node& node) const;
+    // The kernel asks for the attributes before it uses them again.
+    void forgetAttributes(Node& node);
+
+    // copy_file_range() ends at the size that the kernel has, and does not ask for a newer one. This raises that size if the file
+    // has grown. The kernel must have dropped, or be about to drop, its pages from before that.
+    Task<> raiseSize(NodePtr node);
+
+    // The kernel does not check its pages before it uses them for a mapping, sendfile() or copy_file_range(). So this drops the
+    // pages of an open file if it has another generation now.
+    void follow(const NodePtr& node);
+    // The same for open files of one shard, which sends notices only for 30 s after a look.
+    Task<> followAll(std::vector<NodePtr> nodes);
+    // The kernel drops the pages of a file that has these attributes now.
+    Task<Result<>> showAnew(NodePtr node, Attributes now);
+    // A program has got a lock on this file. Afterwards no name, attribute or page is older than that moment, except for the
+    // pages of files with locks.
+    Task<> catchUp(NodePtr locked);
+
+    // The kernel sends what programs have written through shared mappings. It also drops all pages of the file: a driver cannot
+    // ask for less. The caller must not hold the node's lock.
+    Task<> writeBack(NodePtr node);
+    // The same, unless /proc shows that neither these processes nor those that opened the file have mapped it.
+    // True: one of them may have mapped it.
+    Task<bool> writeBackIfMapped(NodePtr node, std::set<pid_t> processes);
+
+    void changed(const shard::Notice& notice);
+    void missed(ShardId shard);
+    // Nodes::tick() of the last notice from this shard.
+    u64 lastNotice(ShardId shard) const;
+
+    // Makes the kernel look these names up again. Null: this kernel cannot do that safely.
+    std::function<Task<>(const KernelNames&)> expireNames;
+    // Runs a job that may wait for the kernel on a thread that does not serve. Null without a kernel.
+    using Job = std::function<void(const Session&)>;
+    std::function<Task<>(const Job&)> offThread;
+
+private:
+    void drop(Node& node, bool has_no_xattrs);
+    void expire(const Name& name);
+    Task<> tellKernel();
+    Task<> dropOldPages(NodePtr node);
+    bool follows(const Node& node) const;
+    Task<> awaitFollowed(NodePtr node, u64 until);
+    Task<> removeIfStale(NodePtr node, Name name);
+
+    Mount& mount_;
+    std::map<ShardId, u64> lastNotice_;
+    KernelNames toExpire_;
+    bool telling_ = false;
+    u64 roundsBegun_ = 0, roundsTold_ = 0; // of tellKernel()
+    Event told_;
+    std::list<NodePtr> followed_;
+};
+
+} // namespace skua::fuse

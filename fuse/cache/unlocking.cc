@@ -1,0 +1,91 @@
+#include "fuse/cache/unlocking.h"
+
+#include <algorithm>
+#include "fuse/kernel/callers.h"
+#include "fuse/mount.h"
+
+namespace skua::fuse {
+
+namespace {
+
+bool dueAtUnlock(const Mount& mount, const Node& node) {
+    if (!node.content || node.content->stream() || (node.pending && mount.options.drop_on_kill)) return false;
+    return node.pending || node.content->dirty() || node.anyDeferred();
+}
+
+// The other files that these processes have changed through a mapping.
+Task<std::set<u64>> changedInMemory(Mount& mount, NodePtr locked, std::set<pid_t> processes) {
+    std::set<u64> editable, changed;
+    for (const auto& [_, handle] : mount.openFiles.all())
+        if (handle->edits() && handle->node != locked) editable.insert(handle->node->ino);
+    if (editable.empty() || !mount.caches.offThread) co_return changed;
+    const Caches::Job look = [&](const Session&) {
+        for (const pid_t pid : processes) changed.merge(callers::dirtyMappings(pid, editable));
+    };
+    co_await mount.caches.offThread(look);
+    co_return changed;
+}
+
+} // namespace
+
+Task<> Unlocking::prepare(NodePtr node, LockKind kind, Writers writers) {
+    if (kind == LockKind::kRange && mount_.client.metadata.locks().leased(node->id)) {
+        Deferred& deferred = deferred_[node->id];
+        deferred.node = node;
+        deferred.writers.processes.merge(writers.processes);
+        deferred.writers.anybody |= writers.anybody;
+    } else {
+        (void)co_await commitWrites(std::move(node), std::move(writers));
+    }
+    co_return Ok{};
+}
+
+// The client calls this. The work is a task of the mount, so that the mount waits for it before it ends.
+Task<> Unlocking::leaseEnds(InodeId inode) {
+    auto deferred = deferred_.extract(inode);
+    if (!deferred) co_return Ok{};
+    const auto done = std::make_shared<Event>();
+    mount_.start(commitDeferred(std::move(deferred.mapped()), done));
+    auto waiting = done->wait();
+    (void)co_await waiting;
+    co_return Ok{};
+}
+
+Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done) {
+    const NodePtr node = deferred.node.lock();
+    const bool mapped = co_await commitWrites(node, deferred.writers);
+    // Other writes were committed at their unlock. What is left belongs to a transaction that is still running.
+    if (mapped && node->editors > 0) {
+        const auto written = co_await mount_.makeDurable(node);
+        // Later it would go over what the next program writes under its lock. A program that still has its lock may try again.
+        const auto exclusive = [](const FileLock& lock) { return lock.type == LockType::kExclusive; };
+        const bool held = std::ranges::any_of(mount_.client.metadata.locks().of(node->id), exclusive);
+        if (!written && !held) co_await mount_.giveUp(node, written.error());
+    }
+    done->set();
+    co_return Ok{};
+}
+
+// `locked` is null if the mount has forgotten the file.
+Task<bool> Unlocking::commitWrites(NodePtr locked, Writers writers) {
+    bool in_mapping = locked && writers.anybody;
+    if (in_mapping) co_await mount_.caches.writeBack(locked);
+    else if (locked) in_mapping = co_await mount_.caches.writeBackIfMapped(locked, writers.processes);
+    writers.processes.erase(0);
+    const std::set<u64> mapped = co_await changedInMemory(mount_, locked, writers.processes);
+    std::map<u64, NodePtr> others;
+    for (const auto& [_, handle] : mount_.openFiles.all()) {
+        const NodePtr& node = handle->node;
+        if (node == locked || !handle->writes() || handle->opener == 0) continue;
+        const auto opened = [opener = handle->opener](pid_t pid) { return callers::sameGroup(pid, opener); };
+        if (mapped.contains(node->ino) || (dueAtUnlock(mount_, *node) && std::ranges::any_of(writers.processes, opened)))
+            others[node->ino] = node;
+    }
+    for (const auto& other : others) {
+        if (mapped.contains(other.first)) co_await mount_.caches.writeBack(other.second);
+        (void)co_await mount_.makeDurable(other.second); // its close() tries again, and reports a failure
+    }
+    co_return in_mapping;
+}
+
+} // namespace skua::fuse

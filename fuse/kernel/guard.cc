@@ -1,0 +1,122 @@
+#include "fuse/kernel/guard.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <spawn.h>
+#include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+#include <cstring>
+#include <fstream>
+#include <sstream>
+#include "core/base/log.h"
+
+namespace skua::fuse {
+
+namespace {
+
+// The guard's descriptors: a pipe that the driver holds open, the connection's `abort`, and the driver's /proc/PID/stat.
+constexpr int kLifelineFd = 3, kAbortFd = 4, kStatFd = 5;
+constexpr int kLookEveryMs = 250;
+constexpr u64 kEndingFlags = 0x4 | 0x200 | 0x400; // PF_EXITING, PF_DUMPCORE and PF_SIGNALED of include/linux/sched.h
+
+// Containers often have no fusectl in /sys. Root can then mount one that appears nowhere.
+int openAbortFile(const std::string& number) {
+    const std::string file = number.substr(number.find(':') + 1) + "/abort";
+    if (const int fd = ::open(("/sys/fs/fuse/connections/" + file).c_str(), O_WRONLY | O_CLOEXEC); fd >= 0) return fd;
+    const int context = fsopen("fusectl", FSOPEN_CLOEXEC);
+    if (context < 0) return -1;
+    const int root = fsconfig(context, FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0 ? fsmount(context, FSMOUNT_CLOEXEC, 0) : -1;
+    const int fd = root < 0 ? -1 : ::openat(root, file.c_str(), O_WRONLY | O_CLOEXEC);
+    if (root >= 0) ::close(root);
+    ::close(context);
+    return fd;
+}
+
+// Returns 0 or an error number.
+int spawnGuard(pid_t& pid, int lifeline, int abort, int stat) {
+    posix_spawn_file_actions_t files;
+    posix_spawn_file_actions_init(&files);
+    // By way of higher numbers, so that no descriptor is overwritten before it is copied.
+    const int from[] = {lifeline, abort, stat}, to[] = {kLifelineFd, kAbortFd, kStatFd};
+    const int spare = std::max({lifeline, abort, stat, kStatFd}) + 1;
+    for (int i = 0; i < 3; i++) posix_spawn_file_actions_adddup2(&files, from[i], spare + i);
+    for (int i = 0; i < 3; i++) posix_spawn_file_actions_adddup2(&files, spare + i, to[i]);
+    posix_spawn_file_actions_addclosefrom_np(&files, kStatFd + 1);
+    for (int fd : {0, 1, 2}) posix_spawn_file_actions_addopen(&files, fd, "/dev/null", O_RDWR, 0);
+    posix_spawn_file_actions_addchdir_np(&files, "/");
+    posix_spawnattr_t how;
+    posix_spawnattr_init(&how);
+    sigset_t all;
+    sigfillset(&all);
+    posix_spawnattr_setsigmask(&how, &all);
+    posix_spawnattr_setflags(&how, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSID);
+    char* const argv[] = {const_cast<char*>(Guard::kName), nullptr};
+    const int error = posix_spawn(&pid, "/proc/self/exe", &files, &how, argv, environ);
+    posix_spawnattr_destroy(&how);
+    posix_spawn_file_actions_destroy(&files);
+    return error;
+}
+
+// The flags also show a crash, whose core dump waits for the blocked thread before any thread has ended.
+bool driverEnds() {
+    char text[2048];
+    const ssize_t n = ::pread(kStatFd, text, sizeof text - 1, 0);
+    if (n <= 0) return n < 0 && errno == ESRCH;
+    text[n] = '\0';
+    const char* after_name = std::strrchr(text, ')');
+    std::istringstream fields(after_name ? after_name + 1 : "");
+    std::string field;
+    for (int number = 3; fields >> field; number++) {
+        const u64 value = std::strtoull(field.c_str(), nullptr, 10);
+        if (number == 9 && (value & kEndingFlags)) return true;
+        if (number == 31) return value >> (SIGKILL - 1) & 1; // pending signals
+    }
+    return false;
+}
+
+} // namespace
+
+Guard::Guard(const std::string& number) : abort_(openAbortFile(number)) {
+    if (abort_ < 0) {
+        log::warn(
+            "if this driver is killed, its programs may hang; to prevent that: mount -t fusectl none /sys/fs/fuse/connections");
+        return;
+    }
+    int line[2] = {-1, -1};
+    const int stat = ::open("/proc/self/stat", O_RDONLY | O_CLOEXEC);
+    const int error = stat < 0 || pipe2(line, O_CLOEXEC) != 0 ? errno : spawnGuard(pid_, line[0], abort_, stat);
+    if (error)
+        log::warn("if this driver is killed, its programs may hang: {} did not start error=\"{}\"", kName, std::strerror(error));
+    lifeline_ = line[1];
+    for (const int fd : {line[0], stat})
+        if (fd >= 0) ::close(fd);
+}
+
+Guard::~Guard() {
+    abortConnection();
+    for (const int fd : {abort_, lifeline_})
+        if (fd >= 0) ::close(fd);
+    if (pid_ <= 0) return;
+    ::kill(pid_, SIGKILL);
+    waitpid(pid_, nullptr, 0);
+}
+
+void Guard::abortConnection() const {
+    if (abort_ >= 0) (void)!::write(abort_, "1", 1);
+}
+
+int Guard::run() {
+    prctl(PR_SET_NAME, kName);
+    std::ofstream("/proc/self/oom_score_adj") << "-1000\n"; // only root may
+    pollfd lifeline{kLifelineFd, POLLIN, 0};
+    while (::poll(&lifeline, 1, kLookEveryMs) <= 0 && !driverEnds()) {}
+    return ::write(kAbortFd, "1", 1) == 1 ? 0 : 1;
+}
+
+} // namespace skua::fuse

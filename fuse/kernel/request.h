@@ -1,0 +1,76 @@
+// Request: one of the kernel's requests, to be answered exactly once, then or later.
+//
+// Each answering function says whether the kernel took it: false, and the caller had gone (or was told EINTR
+// because it is being killed); who gave it a handle or a lookup takes that back. One that is destroyed
+// unanswered answers EIO. Only a caller that is about to die is interrupted, as on a hard NFS mount: programs
+// do not expect EINTR from files.
+#pragma once
+
+#include <memory>
+#include <string_view>
+#include <vector>
+#include "core/async/buffer.h"
+#include "fuse/kernel/session.h"
+
+namespace skua::fuse {
+
+class Mount;
+
+struct Caller {
+    uid_t uid = 0;
+    gid_t gid = 0;
+    pid_t pid = 0; // of the thread
+    u32 umask = 0; // in requests that make an inode
+};
+
+class Request {
+public:
+    Request(Mount& mount, fuse_req_t req);
+    Request(Request&&) noexcept = default;
+    Request& operator=(Request&&) = delete;
+    ~Request();
+
+    bool fail(int errnum);
+    bool fail(const Error& error);
+    bool ok() { return fail(0); }
+    bool entry(const fuse_entry_param& e);
+    bool create(const fuse_entry_param& e, const fuse_file_info& fi);
+    bool attr(const struct stat& st, double timeout);
+    bool attr(const struct stat& st, Wall birth, double timeout); // of GETATTR, which may be a statx()
+    bool open(const fuse_file_info& fi);
+    bool wrote(std::size_t bytes);
+    bool bytes(std::string_view bytes);
+    bool buffers(const std::vector<Buffer>& buffers);
+    bool link(const std::string& target);
+    bool space(const struct statvfs& space);
+    bool xattrSize(std::size_t bytes);
+    bool position(u64 offset);
+    bool lock(const struct flock& lock);
+
+    fuse_req_t raw() const;
+    bool answered() const { return !state_->req; } // its bytes are gone
+    // The caller has got a signal, of whatever kind; only requests that may wait for long on purpose look.
+    bool interrupted() const { return state_->interrupted; }
+    pid_t pid() const { return caller_.pid; }
+    uid_t uid() const { return caller_.uid; }
+    gid_t gid() const { return caller_.gid; }
+    const Caller& caller() const { return caller_; }
+    // It takes away setuid and setgid (privileges.h).
+    bool takesPrivileges() const { return asked_.takes_privileges; }
+
+    // What is known of it until it is answered; the watch over interrupted ones looks at it.
+    struct InFlight : std::enable_shared_from_this<InFlight> {
+        Mount* mount = nullptr;
+        fuse_req_t req = nullptr; // null: answered
+        bool interrupted = false;
+        pid_t pid = 0;
+    };
+
+private:
+    fuse_req_t take(); // null: it was answered already
+    std::shared_ptr<InFlight> state_;
+    Caller caller_;
+    Queue::Asked asked_;
+};
+
+} // namespace skua::fuse

@@ -1,0 +1,458 @@
+#include "raft/host/server.h"
+
+#include <fmt/format.h>
+#include <algorithm>
+#include <set>
+#include "core/base/probe.h"
+#include "core/net/rights.h"
+#include "registry/messages.h"
+
+namespace skua::raft {
+
+Replica* Server::replicaOf(GroupId id) {
+    if (Replica* there = find(id)) return there;
+    if (groups_.size() >= kMaxGroups) return nullptr;
+    auto machine = factory_(id);
+    if (!machine) return nullptr;
+    return (groups_[id] = std::make_unique<Replica>(id, std::move(machine), shared_)).get();
+}
+
+Replica* Server::find(GroupId id) const {
+    auto at = groups_.find(id);
+    return at == groups_.end() ? nullptr : at->second.get();
+}
+
+// --- start ------------------------------------------------------------------------------------------------------
+
+void Server::recover(RecordKind kind, GroupId group, std::string_view payload) {
+    if (Replica* g = replicaOf(group)) g->takeRecord(kind, payload);
+}
+
+void Server::setTrouble(GroupId group, std::string why) {
+    if (Replica* g = replicaOf(group)) g->setTrouble(std::move(why));
+}
+
+void Server::setTroubleOfAll(const std::string& why) {
+    damaged_ = true;
+    discover();
+    for (auto& [_, g] : groups_)
+        if (g->trouble().empty()) g->setTrouble(why);
+}
+
+bool Server::othersHaveAll() const {
+    return !groups_.empty() && std::all_of(groups_.begin(), groups_.end(), [](const auto& g) { return g.second->voters() > 1; });
+}
+
+std::string Server::firstTrouble() const {
+    for (const auto& [_, g] : groups_)
+        if (!g->trouble().empty()) return g->trouble();
+    return {};
+}
+
+// Groups that have only flushed rows, and nothing in the log any more.
+void Server::discover() {
+    std::set<GroupId> known;
+    const auto note = [&](std::string_view key, std::string_view) {
+        GroupId id;
+        if (key.size() >= 4 && wire::decodeKey(key.substr(0, 4), id)) known.insert(id);
+        return false;
+    };
+    shared_.kv.walk({}, {}, note);
+    for (std::string from; !known.empty();) { // hop from group to group
+        const std::string after = wire::afterPrefix(prefixOf(*known.rbegin()));
+        if (after == from || after.empty()) break;
+        from = after;
+        shared_.kv.walk(from, {}, note);
+    }
+    shared_.kv.forgive(); // each group is read for itself
+    for (const GroupId id : known) (void)replicaOf(id);
+}
+
+void Server::begin(Moment now, Effects& out, bool mended) {
+    discover();
+    for (auto& [_, g] : groups_) g->begin(now, mended, out);
+    flush(now, out);
+}
+
+bool Server::membersDurable() const {
+    return std::all_of(groups_.begin(), groups_.end(), [](const auto& g) {
+        const Group* group = g.second->group();
+        return !group || group->log().configIndex() <= group->durable();
+    });
+}
+
+// --- requests ---------------------------------------------------------------------------------------------------
+
+void Server::arrive(u64 token, const From& from, std::string_view body, Effects& out) {
+    static constexpr const char* kTooMuch = "too many requests are waiting; try again later";
+    Replies& replies = shared_.replies;
+    Admission& admission = replies.admission();
+    if (admission.refuse(from, false, body.size())) return replies.busy(token, {}, kTooMuch, out);
+    net::GroupRequest request;
+    if (!wire::decode(body, request))
+        return replies.give(token, {}, Error(Code::Invalid, "the group request does not decode"), {}, out);
+    const Replica* g = find(request.group);
+    if (!g) return replies.give(token, {}, Error(Code::Unavailable, "the group is not here, or not formatted yet"), {}, out);
+    const StateMachine& machine = g->rows().machine();
+    if (!from.server && !request.body.value.empty() && !machine.clientsMayAsk(request.body.value))
+        return replies.give(token, {}, net::needsClusterKey(), {}, out);
+    if (!from.server && from.protocol < kProtocol) g->rows().machine().sawOlderClient(from.protocol);
+    // It would get groups whose rows and log it misreads.
+    const u32 level = g->rows().level();
+    if (request.group == kRegistryGroup && from.protocol < level && net::isOneOf<registry::Register>(request.body.value))
+        return replies.give(
+            token, {},
+            Error(Code::NotSupported,
+                  fmt::format("this cluster has level {}, and this server's release knows only level {}: install the "
+                              "release that the other servers run",
+                              level, from.protocol)),
+            {}, out);
+    const auto kind = request.body.value.empty() ? StateMachine::Class::kVolatile : machine.classify(request.body.value);
+    const bool background = machine.background(request.body.value);
+    if (background && admission.refuse(from, true, body.size())) return replies.busy(token, {}, kTooMuch, out);
+    Admission::Lane lane = Admission::Lane::kReads;
+    if (background) lane = Admission::Lane::kBackground;
+    else if (from.server) lane = Admission::Lane::kSteps;
+    else if (kind == StateMachine::Class::kCommand) lane = Admission::Lane::kWrites;
+    admission.take(token, from, lane, kind == StateMachine::Class::kQuery, std::move(request), body.size());
+}
+
+void Server::gone(u64 connection, Effects& out) { shared_.replies.admission().gone(connection, out.lost); }
+
+void Server::lookAtArrived(Moment now, Effects& out) {
+    Admission& admission = shared_.replies.admission();
+    if (admission.empty()) return;
+    admission.beginTurn();
+    const std::size_t before = shared_.replies.bytes();
+    while (auto asked = admission.next(shared_.replies.bytes() - before, shared_.load.hold())) {
+        shared_.load.look(asked->lane);
+        request(now, asked->token, asked->from_server, std::move(asked->request), out, std::move(asked->also));
+    }
+    shared_.load.look(Admission::Lane::kSteps);
+}
+
+void Server::request(Moment now, u64 token, bool from_server, net::GroupRequest&& request, Effects& out, std::vector<u64> also) {
+    if (Replica* g = find(request.group)) return g->ask(now, token, from_server, std::move(request), std::move(also), out);
+    const Error not_here(Code::Unavailable, "the group is not here, or not formatted yet");
+    shared_.replies.give(token, also, {}, not_here, {}, out);
+}
+
+void Server::heard(Moment now, GroupId group, u64 token, const Result<std::string>& answer, Effects& out) {
+    if (Replica* g = find(group)) g->heard(now, token, answer, out);
+}
+
+void Server::hostRequest(Moment now, u64 token, std::string_view body, Effects& out) {
+    auto say = [&](Result<std::string> reply) { out.host_replies.push_back({token, std::move(reply)}); };
+    HostRequest request;
+    if (!wire::decode(body, request)) return say(Error(Code::Invalid, "the host request does not decode"));
+    if (std::holds_alternative<HostStatus>(request)) {
+        HostStatus::Reply status;
+        status.groups = this->status(now);
+        status.self = {shared_.self.server, shared_.options.store};
+        status.name = shared_.options.name;
+        status.low = shared_.low;
+        const Admission::Counters& counters = admission().counters();
+        status.requests = {counters.admitted, counters.refused, counters.joined, admission().queued()};
+        return say(wire::encode(status));
+    }
+    if (std::holds_alternative<HostTroubles>(request)) {
+        HostTroubles::Reply reply;
+        reply.troubles = troubles();
+        return say(wire::encode(reply));
+    }
+    if (auto* format = std::get_if<Format>(&request)) {
+        Replica* g = replicaOf(format->group);
+        if (!g) return say(Error(Code::Invalid, "no group of this host"));
+        return g->format(now, token, std::move(*format), out);
+    }
+    auto of = [&](GroupId group, auto&& act) -> Error {
+        Replica* g = find(group);
+        return g ? act(*g) : Error(Code::Unavailable, "the group is not here");
+    };
+    Error refused;
+    if (auto* change = std::get_if<ChangeGroup>(&request))
+        refused = of(change->group, [&](Replica& g) { return g.change(now, *change, out); });
+    else if (auto* move = std::get_if<MoveLeader>(&request))
+        refused = of(move->group, [&](Replica& g) { return g.moveLeader(now, move->to, out); });
+    else if (auto* recover = std::get_if<RecoverGroup>(&request))
+        refused = recover->damaged ? mendLog(recover->check, out)
+                                   : of(recover->group, [&](Replica& g) { return g.recover(now, recover->check, out); });
+    if (refused.code == Code::Ok) return say(std::string());
+    say(std::move(refused));
+}
+
+Error Server::mendLog(bool check, Effects& out) const {
+    if (!damaged_) return {Code::Invalid, "the log of this server is not damaged; run the command without --damaged"};
+    for (const auto& [_, g] : groups_)
+        if (g->voters() > 1)
+            return {Code::NotPermitted, "groups of this server have other members; use the copy of one of those"};
+    out.mend_log = !check;
+    return {};
+}
+
+void Server::setTrouble(const std::string& what, std::string text) {
+    if (text.empty()) shared_.troubles.erase(what);
+    else shared_.troubles[what] = std::move(text);
+}
+
+std::vector<std::string> Server::troubles() const {
+    std::vector<std::string> all;
+    for (const auto& [_, text] : shared_.troubles) all.push_back(text);
+    for (const auto& [_, g] : groups_)
+        for (const auto& [what, text] : g->troubles()) all.push_back(text);
+    return all;
+}
+
+// --- turns --------------------------------------------------------------------------------------------------------
+
+void Server::lookAtTouched(Moment now, Effects& out) {
+    for (Replica* g : std::exchange(shared_.touched, {})) g->rowsTouched(now, out);
+}
+
+void Server::catchUp(Moment now, Effects& out) {
+    for (Replica* g : std::exchange(shared_.behind, {})) g->catchUp(now, out);
+    lookAtTouched(now, out);
+}
+
+void Server::durable(Moment now, u64 write, Effects& out) {
+    for (const auto& [id, number] : shared_.log.durable(write))
+        if (Replica* g = find(id)) g->durable(now, number, out);
+    lookAtTouched(now, out);
+}
+
+void Server::flush(Moment now, Effects& out, u64 most_writes) {
+    lookAtArrived(now, out);
+    for (Replica* g : std::exchange(shared_.active, {})) g->endTurn(now, out);
+    if (shared_.kept > shared_.options.keep_total_bytes) keepWithinTotal(now, out);
+    if (const u64 write = shared_.log.next(most_writes, out.log); write != 0) {
+        out.write = write;
+        busyAt_ = now.monotonic;
+    }
+    const auto offer = [this](GroupId group, const Member& to) {
+        const Replica* g = find(group);
+        return g ? g->offerRows(to) : std::nullopt;
+    };
+    shared_.sender.offer(now, shared_.random, offer, shared_.frames);
+    shared_.frames.take(shared_.self, now.wall, shared_.low, out.frames);
+}
+
+void Server::tick(Moment now, Effects& out) {
+    standAt_ = Monotonic{~0ull};
+    for (auto& [_, g] : groups_) {
+        g->tick(now, out);
+        if (g->group() && !g->group()->leads()) standAt_ = std::min(standAt_, g->group()->wakeAt());
+    }
+    shared_.hosts.tick(now);
+    for (auto& [_, g] : groups_) g->lookAtHost(now, out);
+    beat(now);
+    for (const RowsSender::Ended& ended : shared_.sender.giveUp(now.monotonic))
+        if (Replica* g = find(ended.group)) (void)g->step(now, SnapshotEnded{ended.to}, out);
+    const auto self = [this](GroupId group) {
+        const Replica* g = find(group);
+        return g && g->group() ? g->group()->self() : Member{};
+    };
+    shared_.receiver.tick(now, self, shared_.frames);
+}
+
+// Followers that miss their leader stand when their own time has come, not together.
+u64 Server::nextTickNs(Monotonic now) const {
+    const u64 next = quiet(now) ? toNextMultiple(now, std::max(kTickNs, beatNs(now))) : kTickNs;
+    const u64 stand = standAt_ > now ? standAt_.value - now.value : next;
+    return std::max(std::min(next, stand), kLeastTickNs);
+}
+
+// Each group keeps its newest applied entries for followers that are a little behind; all groups together keep no more than a
+// total. Down to three quarters of it, so that this is seldom due. The groups with most are cut first, all to one level. Entries
+// that follow a snapshot under way go last, since without them the snapshot was useless.
+void Server::keepWithinTotal(Moment now, Effects& out) {
+    PROBE("entries leave the memory, for all groups keep too many");
+    for (const bool all : {false, true}) {
+        if (all && shared_.kept <= shared_.options.keep_total_bytes) return;
+        std::vector<std::pair<std::size_t, Replica*>> most;
+        for (auto& [_, g] : groups_)
+            if (g->group() && g->group()->kept() > 0) most.emplace_back(g->group()->kept(), g.get());
+        std::sort(most.begin(), most.end(), [](const auto& a, const auto& b) {
+            return a.first != b.first ? a.first > b.first : a.second->id() < b.second->id();
+        });
+        // With the `n` largest cut to this level, all keep as much as they may.
+        const std::size_t aim = shared_.options.keep_total_bytes / 4 * 3;
+        std::size_t level = 0, rest = shared_.kept;
+        for (std::size_t n = 1; n <= most.size(); n++) {
+            rest -= most[n - 1].first;
+            level = aim > rest ? (aim - rest) / n : 0;
+            if (n == most.size() || level >= most[n].first) break;
+        }
+        for (const auto& [kept, g] : most)
+            if (kept > level) (void)g->step(now, Keep{level, all}, out);
+    }
+}
+
+// --- other hosts ----------------------------------------------------------------------------------------------------
+
+void Server::frame(Moment now, std::string_view body, Effects& out) {
+    PeerFrame frame;
+    if (!wire::decode(body, frame)) return;
+    if (frame.from.server != shared_.self.server) shared_.hosts.hear(now, frame.from.server, frame.wall, frame.low);
+    for (GroupMessage& m : frame.messages) {
+        if (m.to.store != shared_.options.store) continue; // for a store that was here before
+        if (Replica* g = replicaOf(m.group)) g->received(now, std::move(m), out);
+    }
+    for (SnapshotMessage& m : frame.snapshots) snapshotMessage(now, m, out);
+    if (frame.beat) beaten(now, frame.from, *frame.beat, out);
+    if (frame.heard) renewed(now, frame.from, *frame.heard, out);
+    lookAtTouched(now, out);
+}
+
+// To every host that has a member of a group that we lead.
+void Server::beat(Moment now) {
+    if (!shared_.beats.due(now.monotonic)) return;
+    shared_.beats.next(Monotonic{now.monotonic.value + toNextMultiple(now.monotonic, beatNs(now.monotonic))});
+    std::map<ServerId, std::vector<Led>> led;
+    for (const auto& [id, g] : groups_) {
+        const Group* group = g->group();
+        if (!group || !group->leads()) continue;
+        for (const auto* list : {&group->members().voters, &group->members().learners})
+            for (const Member& m : *list)
+                if (m != group->self()) led[m.server].push_back({id, group->term()});
+    }
+    for (auto& [server, pairs] : led) shared_.frames.say(server, shared_.beats.beat(server, std::move(pairs), now.monotonic));
+}
+
+void Server::beaten(Moment now, const Member& from, const Beat& b, Effects& out) {
+    if (from.server == shared_.self.server) return;
+    Heard answer{b.process, b.sent, false, {}};
+    auto follows = [&](const Group* g, Term term) {
+        return g && g->leader().server == from.server && g->follows(g->leader(), term);
+    };
+    if (b.listed) {
+        answer.same = true;
+        for (const Led& l : b.led) {
+            Replica* g = find(l.group);
+            if (g && follows(g->group(), l.term)) (void)g->step(now, LeaderHeard{l.term}, out);
+            else answer.differ.push_back(l.group);
+        }
+    } else {
+        std::vector<Led> ours;
+        for (const auto& [id, g] : groups_)
+            if (g->group() && follows(g->group(), g->group()->term())) ours.push_back({id, g->group()->term()});
+        answer.same = hashOf(ours) == b.hash;
+        if (answer.same)
+            for (const Led& l : ours) (void)find(l.group)->step(now, LeaderHeard{l.term}, out);
+    }
+    shared_.frames.say(from.server, std::move(answer));
+}
+
+void Server::renewed(Moment now, const Member& from, const Heard& heard, Effects& out) {
+    for (const auto& [led, follows] : shared_.beats.heard(from.server, heard, now.monotonic)) {
+        Replica* g = find(led.group);
+        if (!g) continue;
+        if (follows) (void)g->step(now, Renewed{from, led.term, heard.sent}, out);
+        else (void)g->step(now, Speak{from}, out);
+    }
+}
+
+void Server::snapshotMessage(Moment now, SnapshotMessage& m, Effects& out) {
+    if (m.to.store != shared_.options.store) return;
+    if (auto* ask = std::get_if<AskRows>(&m.body)) {
+        Replica* g = find(m.group);
+        ask->wanted = ask->wanted && g && g->group();
+        const auto stream = shared_.sender.asked(now, m, *ask, shared_.frames);
+        if (stream == RowsSender::Stream::kEnded && g) (void)g->step(now, SnapshotEnded{m.from}, out);
+        if (stream == RowsSender::Stream::kUnreadable) { // another member offers its rows to who asks
+            shared_.kv.fail();
+            (void)g->readFailed(now, out);
+        }
+        return;
+    }
+    Replica* g = replicaOf(m.group);
+    if (!g || !g->trouble().empty() || m.from.store == shared_.options.store || g->shutOut().contains(m.from.store)) return;
+    if (auto* offer = std::get_if<OfferRows>(&m.body)) g->offered(now, m, *offer, out);
+    else g->gotRows(now, m, std::get<RowsPart>(m.body), out);
+}
+
+void Server::rowsFlushed(Moment now, u64 number, Effects& out) {
+    for (const RowsReceiver::Installed& rows : shared_.receiver.flushed(number))
+        if (Replica* g = find(rows.group)) g->installed(now, rows, out);
+}
+
+// --- what others want to know -----------------------------------------------------------------------------------------
+
+std::vector<GroupStatus> Server::status(Moment now) const {
+    std::vector<GroupStatus> all;
+    for (const auto& [_, g] : groups_) all.push_back(g->status(now));
+    return all;
+}
+
+std::vector<GroupMembers> Server::ledMembers() const {
+    std::vector<GroupMembers> all;
+    for (const auto& [id, g] : groups_) {
+        const Applied& applied = g->rows().applied();
+        if (g->leading()) all.push_back({id, {applied.members, applied.learners}, applied.configuration});
+    }
+    return all;
+}
+
+const Group* Server::group(GroupId id) const {
+    const Replica* g = find(id);
+    return g ? g->group() : nullptr;
+}
+
+bool Server::leads(GroupId group) const {
+    const Replica* g = find(group);
+    return g && g->leading();
+}
+
+std::size_t Server::ledGroups() const {
+    return static_cast<std::size_t>(
+        std::count_if(groups_.begin(), groups_.end(), [](const auto& g) { return g.second->leading(); }));
+}
+
+u32 Server::leastLevel() const {
+    u32 least = 0;
+    for (const auto& [_, g] : groups_)
+        if (g->leading() && (least == 0 || g->rows().level() < least)) least = g->rows().level();
+    return least;
+}
+
+std::map<GroupId, Index> Server::appliedIndexes() const {
+    std::map<GroupId, Index> all;
+    for (const auto& [id, g] : groups_) all[id] = g->rows().applied().index;
+    return all;
+}
+
+std::string Server::voteRow(GroupId group) const {
+    const Replica* g = find(group);
+    return g ? g->voteRow() : std::string();
+}
+
+std::map<GroupId, Index> Server::durableIndexes() const {
+    std::map<GroupId, Index> all;
+    for (const auto& [id, g] : groups_) all[id] = g->durableIndex();
+    return all;
+}
+
+// An entry that was replaced since need not be waited for.
+std::vector<GroupId> Server::lagging(const std::map<GroupId, Index>& indexes) const {
+    std::vector<GroupId> all;
+    for (const auto& [id, index] : indexes) {
+        const Replica* g = find(id);
+        if (g && g->rows().applied().index < std::min(index, g->lastIndex())) all.push_back(id);
+    }
+    return all;
+}
+
+bool Server::keepsLog() const {
+    return std::any_of(groups_.begin(), groups_.end(), [](const auto& g) { return g.second->pastUnknown(); });
+}
+
+std::size_t Server::carrySize(GroupId group) const {
+    const Replica* g = find(group);
+    return g ? g->carrySize() : 0;
+}
+
+bool Server::carry(GroupId group, Index flushed) {
+    Replica* g = find(group);
+    return !g || g->carry(flushed);
+}
+
+} // namespace skua::raft

@@ -1,0 +1,77 @@
+// RoomWatch: looks at the room on a metadata process's disk, and tells its Server (Server::setLow) when there is little.
+//
+//   free room     ├── below `least`: low. It leads only what nobody else can, and takes only what frees space
+//                 └── none: log and rows wait; the reserve, a file a little larger than a segment, is given up so that rows can
+//                 be
+//                     flushed, and segments dropped and used again. It is laid aside again when there is room.
+//
+// It looks at the folder too. Where that was removed or replaced while the process runs, everything it writes is gone when it
+// ends. So it says so (Server::setTrouble) and counts as low: the others lead, and no change is taken that most members would
+// lose. It does not end by itself: of a group without other members its open files are the last copy, which can still be read.
+//
+// `least` is a twentieth of the file system, at least two segments and at most 1 GiB. Low ends a quarter above it.
+// Belongs to the ring's thread.
+#pragma once
+
+#include <string>
+#include "core/async/offload.h"
+#include "core/async/ring.h"
+#include "core/async/sync.h"
+#include "core/store/kv_rocksdb.h"
+#include "raft/host/server.h"
+#include "raft/log/segment_log.h"
+#include "raft/process/data_dir.h"
+
+namespace skua::raft {
+
+inline constexpr u64 kRoomCheckNs = 400 * kMillisecond;
+inline constexpr u64 kMostLeastRoom = 1u << 30;
+inline constexpr u64 kLeastToStart = 8u << 20;
+inline constexpr u64 kRoomSaidNs = kMinute; // what it says in the log, at most so often
+
+struct Room {
+    u64 free = 0, least = 0;
+};
+Room roomOf(const std::string& dir, u64 segment_bytes);
+// A start on a full disk takes a new segment, and rows must be flushed before an old one can go.
+inline u64 reserveOf(u64 segment_bytes) { return segment_bytes / 4 * 5; }
+
+// Before rows and log are opened: the reserve goes if they would not fit. Without room even for the rows it waits, and
+// says so. Blocking; before signals are caught.
+void waitForRoomToStart(const std::string& dir, const std::string& reserve, u64 segment_bytes);
+
+class RoomWatch {
+public:
+    // `folder` outlives this.
+    RoomWatch(Ring& ring, Offload& offload, const DataDir& folder, std::string name, u64 segment_bytes)
+        : ring_(ring),
+          offload_(offload),
+          folder_(folder),
+          name_(std::move(name)),
+          dir_(folder.path()),
+          reserve_(folder.reservePath()),
+          segmentBytes_(segment_bytes) {}
+
+    // Less than four times `least` is free: a fifth of the file system, or 4 GiB.
+    bool tight() const {
+        const Room room = roomOf(dir_, segmentBytes_);
+        return room.free < 4 * room.least;
+    }
+    bool folderLost() const { return !lost_.empty(); }
+    // For ever; `changed` is pulsed when it has become low or has not been so any more.
+    Task<> watch(Server& server, SegmentLog& log, store::KvRocksdb& rows, Event& changed);
+
+private:
+    bool makeReserve() const;          // blocking
+    bool lookAtFolder(Server& server); // false: it is lost
+
+    Ring& ring_;
+    Offload& offload_;
+    const DataDir& folder_;
+    const std::string name_, dir_, reserve_;
+    std::string lost_; // why, as it was said last
+    const u64 segmentBytes_;
+    Monotonic said_;
+};
+
+} // namespace skua::raft

@@ -1,0 +1,254 @@
+#include "raft/replica/requests.h"
+
+#include "core/base/probe.h"
+#include "raft/replica/backup.h"
+#include "raft/replica/replica.h"
+
+namespace skua::raft {
+
+namespace {
+const Error kUnread(Code::Unavailable, kUnreadable);
+} // namespace
+
+Age Requests::toldAge(Moment now) const {
+    const Age age = replica_.timeOf(now).age;
+    return age.value <= replica_.rows().applied().age.value + kMostUnloggedNs ? age : Age{};
+}
+
+void Requests::give(const Read& question, Age age, const Error& error, std::string body, Effects& out) {
+    shared_.replies.give(question.token, question.also, age, error, std::move(body), out);
+}
+
+// A client that repeats a request has long hung up on its first attempts.
+void Requests::wait(const Key& key, u64 token, Age age, Effects& out) {
+    auto& tokens = byRequest_[key];
+    tokens.push_back(token);
+    if (tokens.size() <= kMaxWaiting) return;
+    shared_.replies.give(tokens.front(), age, Error(Code::Busy, "it was asked again since"), {}, out);
+    tokens.erase(tokens.begin());
+}
+
+void Requests::answer(std::vector<u64> tokens, const Answer& answer, Age age, Effects& out) {
+    for (const u64 token : tokens) shared_.replies.give(token, age, answer.error, answer.body, out);
+}
+
+void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
+    Replies& replies = shared_.replies;
+    auto refuse = [&](const Error& why) { replies.give(token, also, {}, why, {}, out); };
+    const Group* group = replica_.group();
+    if (!replica_.trouble().empty()) return refuse(Error(Code::Unavailable, "the group does not work: " + replica_.trouble()));
+    if (!group || group->members().voters.empty())
+        return refuse(Error(Code::Unavailable, "the group is not here, or not formatted yet"));
+    const std::vector<Member>& voters = group->members().voters;
+    if (!group->leads() && (voters.size() > 1 || voters[0] != group->self())) // a group of one may have gone to another server
+        return refuse(Error::notLeader(voters.size() > 1 ? group->leader().server : voters[0].server));
+    if (!replica_.leading()) {
+        PROBE("a group is asked before its first entry of a term is applied");
+        return refuse(Error(Code::Unavailable, "the group is starting"));
+    }
+    StateMachine& machine = replica_.rows().machine();
+    const store::Reader& rows = replica_.rows().reader();
+    const std::string& body = request.body.value;
+    const auto kind = body.empty() ? StateMachine::Class::kVolatile : machine.classify(body);
+    const bool seldom = kind == StateMachine::Class::kQuery && (from_server || machine.routine(body));
+    (void)replica_.step(now, Touch{seldom ? kServersAgeNs : kIdleAgeNs}, out);
+    if (!replica_.leading()) return refuse(kUnread);
+    const Time time = replica_.timeOf(now);
+    const Age told = toldAge(now);
+    Command command{request.client, request.request, from_server, false, body};
+    const Monotonic until{now.monotonic.value + kParkNs};
+    if (body.empty()) { // only the age is asked for
+        Read question{token, std::move(also), command, {}, until, replica_.group()->log().last()};
+        if (told != Age{} || shared_.reading >= kMaxParked)
+            return give(question, told, told == Age{} ? Error(Code::Busy) : Error(), {}, out);
+        PROBE("an age is told once it is in the log");
+        shared_.reading += question.askers();
+        confirming_.emplace(token, std::move(question));
+        return;
+    }
+    if (kind == StateMachine::Class::kQuery)
+        return read(now, {token, std::move(also), command, std::move(request.body.value), until}, false, out);
+    if (kind == StateMachine::Class::kVolatile) {
+        Answer answer = replica_.tell(now, command, out);
+        if (replica_.readFailed(now, out)) return refuse(kUnread);
+        return replies.give(token, told, std::move(answer.error), std::move(answer.body), out);
+    }
+    const bool remembered = request.client.value != 0 && request.request.value != 0;
+    const Key key{request.client, request.request};
+    if (request.client.value != 0 && !remembered)
+        return replies.give(token, told, Error(Code::Invalid, "a change needs a request id"), {}, out);
+    if (request.client.value == 0 && !from_server)
+        return replies.give(token, told, Error(Code::NotPermitted, "only servers ask without a client id"), {}, out);
+    if (remembered) {
+        if (byRequest_.contains(key)) { // in the log, or pending
+            PROBE("a repeat finds its request under way");
+            return wait(key, token, told, out);
+        }
+        const auto row = Clients::get(rows, {request.client});
+        if (auto stored = RememberedAnswers::find(rows, row, {request.client, request.request})) {
+            if (!stored->pending) {
+                PROBE("a repeat finds its remembered answer");
+                return replies.give(token, told, stored->error, stored->body.value, out);
+            }
+            PROBE("a repeat finds its request pending, in rows only");
+            return wait(key, token, told, out);
+        }
+        if (replica_.readFailed(now, out)) return refuse(kUnread);
+        if (row && request.request < row->lowest) {
+            PROBE("a repeat comes after its client has heard the answer");
+            return replies.give(token, told, Error(Code::Expired, "its answer was forgotten"), {}, out);
+        }
+        if (time.age.value > request.base.value + kRepeatFor) {
+            PROBE("a request comes five minutes after it was first sent");
+            return replies.give(token, told, Error(Code::Expired, "it was first sent too long ago"), {}, out);
+        }
+    }
+    if (replica_.readFailed(now, out)) return refuse(kUnread);
+    if (shared_.load.full()) return replies.busy(token, told, "the log has too much to do", out);
+    if (!from_server && mostAreLow(*replica_.group(), shared_.hosts, shared_.low) && !machine.frees(body)) {
+        if (shared_.troubles.contains(kFolderTrouble))
+            return replies.give(token, told, Error(Code::Io, "the folder of a metadata server is lost; `skua status` says which"),
+                                {}, out);
+        const char* why = "the disks of the metadata servers are almost full; free space there, or remove files";
+        return replies.give(token, told, Error(Code::NoSpace, why), {}, out);
+    }
+    auto admitted = machine.admit(rows, time, command);
+    if (replica_.readFailed(now, out)) return refuse(kUnread);
+    if (!admitted) return replies.give(token, told, admitted.error(), {}, out);
+    Entry entry;
+    entry.kind = EntryKind::kCommand;
+    entry.client = request.client;
+    entry.request = request.request;
+    entry.lowest = request.lowest;
+    entry.base = request.base;
+    entry.server = from_server;
+    entry.age = leastAge(request.body.value);
+    entry.payload = std::move(request.body);
+    const Error refused = replica_.propose(now, std::move(entry), out);
+    if (refused.code == Code::OutcomeUnknown) return replies.lose({token}, out); // a repeat hears what became of it
+    if (refused.code != Code::Ok) return replies.give(token, told, refused, {}, out);
+    if (remembered) wait(key, token, told, out);
+    else byIndex_[replica_.group()->log().last()] = token;
+}
+
+// Evaluated first, the lease is checked after; without a lease a majority says whether we still lead.
+void Requests::read(Moment now, Read question, bool confirmed, Effects& out) {
+    question.command.body = question.body;
+    const Age told = toldAge(now);
+    if (question.body.empty()) { // it waited for the age
+        const Error early(Code::Unavailable, "the group's age is not in its log yet");
+        return give(question, told, told == Age{} ? early : Error(), {}, out);
+    }
+    const ReplicaRows& rows = replica_.rows();
+    const bool many = shared_.reading >= kMaxParked;
+    auto answer = rows.machine().query(rows.reader(), replica_.timeOf(now), question.command, many);
+    // What could not be read is no answer: the client asks again, here or another member.
+    if (replica_.readFailed(now, out)) return give(question, {}, kUnread, {}, out);
+    if (!answer) {
+        shared_.reading += question.askers();
+        waiting_.push_back(std::move(question));
+        return;
+    }
+    if (confirmed || replica_.group()->mayRead(shared_.clockNow(now)))
+        return give(question, told, answer->error, std::move(answer->body), out);
+    if (many) return give(question, told, Code::Busy, {}, out);
+    const u64 token = question.token;
+    shared_.reading += question.askers();
+    confirming_.emplace(token, std::move(question));
+    // By the clock of now, not of the turn's beginning: the lease may have ended while the rows were read.
+    (void)replica_.step({shared_.clockNow(now), now.wall}, ReadIndex{token}, out);
+}
+
+void Requests::confirmed(const std::vector<GroupEffects::Read>& reads, Effects& out) {
+    for (const auto& r : reads) {
+        auto at = confirming_.find(r.token);
+        if (at == confirming_.end()) continue;
+        if (r.ok && replica_.leading()) {
+            at->second.index = std::max(r.index, Index{1});
+            continue;
+        }
+        shared_.reading -= at->second.askers();
+        give(at->second, {}, Error::notLeader(replica_.group()->leader().server), {}, out);
+        confirming_.erase(at);
+    }
+}
+
+void Requests::answerConfirmed(Moment now, Effects& out) {
+    for (auto at = confirming_.begin(); at != confirming_.end();) {
+        const Index index = at->second.index;
+        const bool there = replica_.rows().applied().index >= index;
+        if (index == Index{} || (!there && now.monotonic < at->second.until)) {
+            ++at;
+            continue;
+        }
+        Read question = std::move(at->second);
+        shared_.reading -= question.askers();
+        confirming_.erase(at);
+        if (there) read(now, std::move(question), true, out);
+        else give(question, {}, Error(Code::Unavailable, "the group is behind with its rows"), {}, out);
+        if (!replica_.leading()) return; // its rows could not be read, and nobody waits here any more
+        at = confirming_.begin();
+    }
+}
+
+void Requests::retryReads(Moment now, Effects& out) {
+    if (waiting_.empty()) return;
+    std::vector<Read> all = std::exchange(waiting_, {});
+    for (Read& question : all) {
+        question.command.body = question.body; // the string has moved
+        const bool last = now.monotonic >= question.until;
+        const ReplicaRows& rows = replica_.rows();
+        auto answer = rows.machine().query(rows.reader(), replica_.timeOf(now), question.command, last);
+        if (replica_.readFailed(now, out) || !replica_.leading()) {
+            shared_.reading -= question.askers();
+            give(question, {}, kUnread, {}, out);
+            continue;
+        }
+        if (!answer && !last) {
+            waiting_.push_back(std::move(question));
+            continue;
+        }
+        shared_.reading -= question.askers();
+        if (!answer || !replica_.group()->mayRead(shared_.clockNow(now))) answer = Answer{Code::Busy, {}};
+        give(question, toldAge(now), answer->error, std::move(answer->body), out);
+    }
+}
+
+// The rows have not changed since they were asked last: only reads whose time is up are looked at.
+void Requests::tick(Moment now, Effects& out) {
+    if (!waiting_.empty() && now.monotonic >= waiting_.front().until) retryReads(now, out);
+}
+
+void Requests::applied(const Entry& entry, const Outcome& outcome, Effects& out) {
+    if (outcome.answer) {
+        if (auto at = byIndex_.find(entry.index); at != byIndex_.end()) {
+            answer({at->second}, *outcome.answer, entry.age, out);
+            byIndex_.erase(at);
+        }
+        if (auto at = byRequest_.find({entry.client, entry.request}); entry.client.value != 0 && at != byRequest_.end()) {
+            answer(std::move(at->second), *outcome.answer, entry.age, out);
+            byRequest_.erase(at);
+        }
+    }
+    for (const LateAnswer& late : outcome.late)
+        if (auto at = byRequest_.find({late.client, late.request}); at != byRequest_.end()) {
+            answer(std::move(at->second), late.answer, entry.age, out);
+            byRequest_.erase(at);
+        }
+}
+
+void Requests::end(const Error& why, Effects* out) {
+    const auto commands = std::exchange(byRequest_, {});
+    const auto others = std::exchange(byIndex_, {});
+    const auto waiting = std::exchange(waiting_, {});
+    const auto confirming = std::exchange(confirming_, {});
+    for (const Read& question : waiting) shared_.reading -= question.askers();
+    for (const auto& [_, question] : confirming) shared_.reading -= question.askers();
+    if (!out) return;
+    for (const auto& [_, tokens] : commands) shared_.replies.lose(tokens, *out);
+    for (const auto& [_, token] : others) shared_.replies.lose({token}, *out);
+    for (const Read& question : waiting) give(question, {}, why, {}, *out);
+    for (const auto& [_, question] : confirming) give(question, {}, why, {}, *out);
+}
+
+} // namespace skua::raft

@@ -1,0 +1,76 @@
+// Requests: what is asked of one group, from the request to its answer.
+//
+//   ask() ─ remembered? ─► its answer        a read ─► rows ─► answer; it waits where the machine has no answer yet, or where a
+//      │ no                                                       majority has to confirm that we still lead
+//      └─ admit ─► the log ─► applied() ─► answer
+//
+// Thread-safety: none; pure.
+#pragma once
+
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+#include "raft/consensus/entry.h"
+#include "raft/consensus/group_io.h"
+#include "raft/consensus/moment.h"
+#include "raft/host/effects.h"
+
+namespace skua::raft {
+
+struct Shared;
+class Replica;
+
+inline constexpr std::size_t kMaxParked = 65'536; // requests whose reads wait, of all groups
+inline constexpr std::size_t kMaxWaiting = 8; // requests that wait for one answer: a client that repeats waits with the last ones
+inline constexpr u64 kParkNs = 8 * kSecond;   // a read that waits is answered then: within an attempt (group_caller.h)
+// An idle group's age is logged when a client asks it anything, and every two minutes when only servers do (block services ask
+// for garbage all the time). A reported age is at most kMostUnloggedNs ahead of the logged one, so a crash takes back no more
+// than that. Clients repeat a request for five minutes, and answers live for ten.
+inline constexpr u64 kServersAgeNs = 2 * kMinute, kMostUnloggedNs = 3 * kMinute;
+
+class Requests {
+public:
+    Requests(Replica& replica, Shared& shared) : replica_(replica), shared_(shared) {}
+
+    // `also`: tokens of other requests that ask for the very same.
+    void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out);
+    // The entry is in the rows, with this outcome.
+    void applied(const Entry& entry, const Outcome& outcome, Effects& out);
+    // A majority has confirmed that we lead, or not (ReadIndex).
+    void confirmed(const std::vector<GroupEffects::Read>& reads, Effects& out);
+    // Answers what was confirmed and is in the rows now.
+    void answerConfirmed(Moment now, Effects& out);
+    // The rows have changed: reads that had no answer may have one.
+    void retryReads(Moment now, Effects& out);
+    void tick(Moment now, Effects& out);
+    // We do not lead any more. Entries may still be committed by the next leader: their clients have to ask there, under the same
+    // id. Reads are answered with `why`. No `out`: everybody has hung up.
+    void end(const Error& why, Effects* out);
+
+private:
+    using Key = std::pair<ClientId, RequestId>;
+    struct Read {
+        u64 token = 0;
+        std::vector<u64> also;
+        Command command;
+        std::string body;
+        Monotonic until;
+        Index index = {}; // not 0: we lead, and it may be answered when this entry is applied
+        std::size_t askers() const { return 1 + also.size(); }
+    };
+    void read(Moment now, Read question, bool confirmed, Effects& out);
+    void give(const Read& question, Age age, const Error& error, std::string body, Effects& out);
+    void wait(const Key& key, u64 token, Age age, Effects& out);
+    void answer(std::vector<u64> tokens, const Answer& answer, Age age, Effects& out);
+    Age toldAge(Moment now) const; // 0: none, it has to be logged first
+
+    Replica& replica_;
+    Shared& shared_;
+    std::map<Index, u64> byIndex_;              // commands without a client id: who wants the answer
+    std::map<Key, std::vector<u64>> byRequest_; // in the log, or pending
+    std::vector<Read> waiting_;                 // the machine has no answer yet; the oldest first
+    std::map<u64, Read> confirming_;            // without a lease; by token
+};
+
+} // namespace skua::raft

@@ -1,0 +1,87 @@
+#include "raft/replica/rows_receiver.h"
+
+#include "core/base/probe.h"
+#include "core/wire/key.h"
+#include "raft/replica/replica_rows.h"
+#include "raft/replica/rows_sender.h"
+
+namespace skua::raft {
+
+bool RowsReceiver::flushing(GroupId group) const {
+    auto at = installing_.find(group);
+    return at != installing_.end() && at->second.flush != 0;
+}
+
+RowsReceiver::Written RowsReceiver::begin(Moment now, const SnapshotMessage& m, const Applied& now_applied, Applied offered,
+                                          Frames& frames) {
+    PROBE("a snapshot is installed");
+    store::Batch mark;
+    const std::string prefix = prefixOf(m.group);
+    mark.put(prefix + kInstallingKey, wire::encode(Installing{m.number}));
+    if (now_applied.index.value != 0) mark.put(prefix + kAppliedKey, wire::encode(now_applied));
+    if (!kv_.replace(prefix, wire::afterPrefix(prefix), mark)) return kv_.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
+    Installation in;
+    in.from = m.from;
+    in.number = m.number;
+    in.applied = std::move(offered);
+    in.asked = in.heard = now.monotonic;
+    installing_[m.group] = std::move(in);
+    frames.say(SnapshotMessage{m.group, m.to, m.from, m.number, AskRows{true, 0}});
+    return Written::kYes;
+}
+
+RowsReceiver::Written RowsReceiver::take(Moment now, const SnapshotMessage& m, RowsPart& part, u64& flush, Frames& frames) {
+    auto at = installing_.find(m.group);
+    if (at == installing_.end() || at->second.number != m.number || at->second.part != part.part || at->second.flush != 0)
+        return Written::kYes;
+    Installation& in = at->second;
+    in.heard = now.monotonic;
+    const std::string prefix = prefixOf(m.group);
+    store::Batch batch;
+    for (RowOf& row : part.rows) {
+        if (row.key.value < in.done || row.key.value == kAppliedKey || row.key.value == kInstallingKey)
+            return Written::kYes; // not what was asked for
+        batch.put(prefix + row.key.value, row.value.value);
+    }
+    if (part.last) {
+        batch.put(prefix + kAppliedKey, wire::encode(in.applied));
+        batch.erase(prefix + kInstallingKey);
+    }
+    const std::string done = part.rows.empty() ? in.done : part.rows.back().key.value + '\0';
+    if (!kv_.write(batch)) return kv_.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
+    in.part++;
+    in.done = done;
+    if (part.last) {
+        in.flush = flush = ++lastFlush_;
+        return Written::kYes;
+    }
+    in.asked = now.monotonic;
+    frames.say(SnapshotMessage{m.group, m.to, m.from, m.number, AskRows{true, in.part}});
+    return Written::kYes;
+}
+
+std::vector<RowsReceiver::Installed> RowsReceiver::flushed(u64 flush) {
+    std::vector<Installed> all;
+    for (auto& [group, in] : installing_)
+        if (in.flush != 0 && in.flush <= flush) all.push_back({group, in.from, in.number, in.part, std::move(in.applied)});
+    for (const Installed& one : all) installing_.erase(one.group);
+    return all;
+}
+
+void RowsReceiver::tick(Moment now, const std::function<Member(GroupId)>& self, Frames& frames) {
+    for (auto at = installing_.begin(); at != installing_.end();) {
+        Installation& in = at->second;
+        const Member we = self(at->first);
+        if (we.store == 0 || (in.flush == 0 && now.monotonic.value >= in.heard.value + kSnapshotDeadNs)) {
+            at = installing_.erase(at); // the mark stays, and the group says that it needs rows
+            continue;
+        }
+        if (in.flush == 0 && now.monotonic.value >= in.asked.value + kAskAgainNs) {
+            in.asked = now.monotonic;
+            frames.say(SnapshotMessage{at->first, we, in.from, in.number, AskRows{true, in.part}});
+        }
+        ++at;
+    }
+}
+
+} // namespace skua::raft

@@ -1,0 +1,138 @@
+// Blocks from the services' side: what became of them, which are bad, which are to be erased.
+#include <algorithm>
+#include <set>
+#include "core/base/probe.h"
+#include "core/data/geometry.h"
+#include "raft/replica/backup.h"
+#include "shard/content/contents.h"
+#include "shard/content/reservations.h"
+#include "shard/content/span_rows.h"
+#include "shard/names/expiry.h"
+#include "shard/space/totals.h"
+
+namespace skua::shard::contents {
+namespace {
+
+using BlocksByContent = std::map<ContentId, std::set<BlockId>>;
+
+BlocksByContent group(const ShardConfig& config, const std::vector<BlockId>& blocks) {
+    BlocksByContent by;
+    for (const BlockId& b : blocks)
+        if (isHere(config, b.content)) by[b.content].insert(b);
+    return by;
+}
+
+// Those of `wanted` that the spans of the content have on the service; visits each such span once.
+template <class V>
+void findBlocks(const store::Reader& rows, BlockServiceId service, ContentId content, const std::set<BlockId>& wanted,
+                V&& visit) {
+    const auto there = OnServices::get(rows, {service, content});
+    if (!there) return;
+    std::size_t left = std::min<std::size_t>(wanted.size(), there->blocks);
+    SpanRows::scan(rows, ContentPrefix{content}, [&](const SpanKey&, const SpanRecord& s) {
+        for (const BlockRef& b : s.blocks) {
+            if (s.repeats || b.service != service || !wanted.contains(b.id)) continue;
+            visit(s, b.id);
+            left--;
+        }
+        return left > 0;
+    });
+}
+
+} // namespace
+
+void addGarbage(Context& ctx, const std::vector<BlockRef>& blocks) {
+    i64 added = 0;
+    for (const BlockRef& b : blocks) {
+        if (b.service.value == 0) continue;
+        Garbage::put(ctx.rows, {b.service, b.id}, {});
+        added++;
+    }
+    totals::add(ctx, {.garbage_blocks = added});
+}
+
+// Rule 4 of "Exactly once": while the reservation lives its blocks may still be committed. When its row is
+// gone they cannot be, and what is referenced then is so by span rows or by rows of replaced blocks.
+Result<std::vector<FateOf>> fates(const Reading& r, BlockServiceId service, const std::vector<BlockId>& blocks) {
+    if (blocks.size() > kMostGarbage) return Error(Code::Invalid, "at most 4096 blocks in one question");
+    const CounterRow counters = Counters::get(r.rows, {}).value_or(CounterRow{});
+    std::map<ReservationId, bool> alive;
+    // One that this shard has not given yet is nobody's to judge; neither is another shard's content.
+    const auto kept = [&](const BlockId& b) {
+        auto [at, unknown] = alive.try_emplace(b.reservation);
+        if (unknown) at->second = reservations::isToCome(counters, b.reservation) || Reservations::has(r.rows, {b.reservation});
+        return at->second || !isHere(r.config, b.content);
+    };
+    std::vector<BlockId> others; // a long file that is being written has many spans, and need not be looked through
+    std::ranges::copy_if(blocks, std::back_inserter(others), [&](const BlockId& b) { return !kept(b); });
+    std::set<BlockId> referenced;
+    for (const auto& [content, wanted] : group(r.config, others)) {
+        findBlocks(r.rows, service, content, wanted, [&](const SpanRecord&, const BlockId& id) { referenced.insert(id); });
+        Replaced::scan(r.rows, ContentPrefix{content}, [&](const ReplacedKey&, const ReplacedRow& row) {
+            for (const BlockRef& b : row.blocks)
+                if (b.service == service && wanted.contains(b.id)) {
+                    PROBE("the sweep asks for a block that was replaced lately");
+                    referenced.insert(b.id);
+                }
+            return true;
+        });
+    }
+    std::vector<FateOf> out;
+    out.reserve(blocks.size());
+    for (const BlockId& b : blocks) {
+        if (kept(b)) out.push_back(FateOf::kKeep);
+        else out.push_back(referenced.contains(b) ? FateOf::kReferenced : FateOf::kDead);
+    }
+    return out;
+}
+
+void reportBad(Context& ctx, BlockServiceId service, const std::vector<BlockId>& blocks) {
+    // After a restore a disk knows which blocks it has erased since the backup: then it is no hearsay.
+    const bool known = ctx.server && raft::restoredLately(ctx.rows, ctx.now.age);
+    for (const auto& [content, wanted] : group(ctx.config, blocks)) {
+        std::map<u64, SpanRecord> spans;
+        findBlocks(ctx.rows, service, content, wanted, [&](const SpanRecord& s, const BlockId&) { spans.emplace(s.offset, s); });
+        SpanRowsOf rows(ctx, content);
+        for (auto& [offset, span] : spans) {
+            std::vector<BlockRef> marked = span.blocks;
+            u32 good = 0;
+            for (const BlockRef& b : span.blocks) good += b.service.value != 0 && !b.bad;
+            // Who reports may be wrong: what the content can be read from at all is not given up by hearsay.
+            for (BlockRef& b : marked)
+                if (b.service == service && wanted.contains(b.id) && !b.bad && (known || good > span.geometry.data)) {
+                    b.bad = true;
+                    good--;
+                }
+            rows.setBlocks(span, marked);
+        }
+        rows.finish();
+    }
+}
+
+Result<> replaceBlock(Context& ctx, const ReplaceBlock& op) {
+    auto span = SpanRows::get(ctx.rows, {op.content, op.offset});
+    if (!span || op.index >= span->blocks.size())
+        return Error(Code::NotFound, "no such span or block: it was replaced or removed");
+    const BlockRef& old = span->blocks[op.index];
+    if (old.id != op.old_id) return Error(Code::Conflict, "another block stands there by now");
+    if (op.block.sum != old.sum) return Error(Code::Invalid, "the new block has other bytes than the old one");
+    if (op.block.service.value == 0 || op.block.bad) return Error(Code::Invalid, "the new block is nowhere, or bad");
+    if (op.block.id.content != op.content || op.block.id.reservation != op.reservation)
+        return Error(Code::Invalid, "the new block is not of this content and reservation");
+    for (std::size_t i = 0; i < span->blocks.size(); i++)
+        if (i != op.index && span->blocks[i].service == op.block.service)
+            return Error(Code::Invalid, "another block of the span is on that service");
+    TRY_OK(reservations::use(ctx, op.reservation));
+    TRY_OK(reservations::useBlocks(ctx, op.reservation, op.content, {op.block.id}));
+    SpanRowsOf rows(ctx, op.content);
+    std::vector<BlockRef> replaced;
+    if (old.service.value != 0) replaced.push_back(old);
+    std::vector<BlockRef> blocks = span->blocks;
+    blocks[op.index] = op.block;
+    rows.setBlocks(*span, blocks);
+    rows.finish();
+    letWait(ctx, op.content, replaced, geometry::blockLength(span->geometry, span->length));
+    return Ok{};
+}
+
+} // namespace skua::shard::contents

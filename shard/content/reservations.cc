@@ -1,0 +1,195 @@
+#include "shard/content/reservations.h"
+
+#include <algorithm>
+#include <map>
+#include "core/base/probe.h"
+#include "core/data/receipt.h"
+#include "shard/names/expiry.h"
+
+namespace skua::shard::reservations {
+namespace {
+
+constexpr u64 kSlack = kMinute; // a use within it after the last writes no row
+constexpr u32 kUsedPerStep = 256;
+
+std::string show(ReservationId id) { return "reservation " + std::to_string(id.value); }
+
+u64 livesFor(const ReservationRow& row) { return row.seconds ? row.seconds * kSecond : kReservedFor; }
+
+void prolong(Context& ctx, ReservationId id, ReservationRow& row) {
+    const u64 until = ctx.now.age.value + livesFor(row);
+    if (row.until.value + std::min(kSlack, livesFor(row) / 8) > until) return;
+    // Its expiry row stays where it is: when that is due, it is filed again for `until`.
+    row.until = {until};
+    Reservations::put(ctx.rows, {id}, row);
+}
+
+// Marks an id of the reservation's range as used. False: it was.
+bool markUsed(Context& ctx, ReservationId id, const ReservationRow& row, u64 counter, u64 UsedIdsRow::* ids) {
+    const u64 n = counter - row.first;
+    const UsedIdsKey key{id, static_cast<u32>(n / 64)};
+    UsedIdsRow used = UsedIds::get(ctx.rows, key).value_or(UsedIdsRow{});
+    const u64 bit = u64{1} << n % 64;
+    if (used.*ids & bit) return false;
+    used.*ids |= bit;
+    UsedIds::put(ctx.rows, key, used);
+    return true;
+}
+
+// Whatever is used of a content of the reservation's own, its id is: nobody may begin it anew.
+void putUsed(Context& ctx, ReservationId id, ContentId content, const std::map<u32, u64>& words) {
+    if (words.empty()) return;
+    for (const auto& [word, bits] : words) Used::put(ctx.rows, {id, content, word}, {bits});
+    const auto row = Reservations::get(ctx.rows, {id});
+    if (row && checkInRange(ctx, *row, content.counter(), content.shard()))
+        (void)markUsed(ctx, id, *row, content.counter(), &UsedIdsRow::contents);
+}
+
+} // namespace
+
+Result<> admitMore(const Reading& r) {
+    if (r.now.level >= kManyLevel) return Ok{};
+    if (Counters::get(r.rows, {}).value_or(CounterRow{}).last_reservation < kLastCounted) return Ok{};
+    return Error(Code::NoSpace, "shard " + std::to_string(r.config.shard.value) +
+                                    " has given all reservations that the cluster's level allows, and takes no new files: "
+                                    "`skua admin upgrade` says how to raise the level");
+}
+
+Result<ReserveIds::Reply> make(Context& ctx, const ReserveIds& op) {
+    const u32 count = op.count;
+    if (count == 0 || count > kMostIds) return Error(Code::Invalid, "a reservation is of 1..10000 ids");
+    CounterRow counters = Counters::get(ctx.rows, {}).value_or(CounterRow{});
+    // Before that level every replica does what release 2 does, to the last number.
+    const bool counted = ctx.now.level < kManyLevel || counters.last_reservation < kLastCounted;
+    if ((counted && counters.last_reservation == ~u32{0}) || counters.last_id + count > InodeId::kMaxCounter)
+        return Error(Code::NoSpace, "this shard has given all its ids");
+    const u64 first = counters.last_id + 1;
+    const ReservationId id = counted ? ReservationId{++counters.last_reservation} : calledAfter(first);
+    counters.last_id += count;
+    Counters::put(ctx.rows, {}, counters);
+    ReservationRow row{ctx.client, first, count, {}, 0};
+    if (op.seconds != 0 && op.seconds < kReservedFor / kSecond) row.seconds = std::max(op.seconds, kShortestReservation);
+    const Age until = row.until = Age{ctx.now.age.value + livesFor(row)};
+    Reservations::put(ctx.rows, {id}, row);
+    expiry::file(ctx, Due::at(until), ExpiryKind::kReservation, id.value);
+    const ContentId of_first = ContentId::make(first, ctx.config.shard);
+    return ReserveIds::Reply{id, first, count, readKeyOf(ctx.keys.readKeyKey(), of_first)};
+}
+
+Result<ReservationRow> use(Context& ctx, ReservationId id) {
+    auto row = Reservations::get(ctx.rows, {id});
+    if (!row || row->client != ctx.client) {
+        PROBE("a reservation is used after its end");
+        return Error(Code::Expired, show(id) + " is not this client's, or not any more: reserve again and write anew");
+    }
+    prolong(ctx, id, *row);
+    return *row;
+}
+
+Result<> checkInRange(const Context& ctx, const ReservationRow& row, u64 counter, ShardId shard) {
+    if (shard == ctx.config.shard && counter >= row.first && counter - row.first < row.count) return Ok{};
+    return Error(Code::Invalid, "id " + std::to_string(counter) + " of shard " + std::to_string(shard.value) +
+                                    " is not in the reservation's range");
+}
+
+Result<> useInode(Context& ctx, ReservationId id, InodeId inode) {
+    TRY(const ReservationRow row, use(ctx, id));
+    const u64 counter = inode.isDirectory() ? inode.counter() & ~InodeId::kByShard : inode.counter();
+    TRY_OK(checkInRange(ctx, row, counter, inode.shard()));
+    if (!markUsed(ctx, id, row, counter, &UsedIdsRow::inodes)) return Error::exists(inode);
+    return Ok{};
+}
+
+Result<> useContent(Context& ctx, ReservationId id, const ReservationRow& row, ContentId content) {
+    if (markUsed(ctx, id, row, content.counter(), &UsedIdsRow::contents)) return Ok{};
+    return Error(Code::Invalid, "content " + std::to_string(content.counter()) + " was used before: take another id");
+}
+
+Result<> useBlocks(Context& ctx, ReservationId id, ContentId content, const std::vector<BlockId>& blocks) {
+    std::map<u32, u64> words;
+    for (const BlockId& b : blocks) {
+        const u32 word = b.n / 64;
+        auto at = words.find(word);
+        if (at == words.end()) {
+            const auto row = Used::get(ctx.rows, {id, content, word});
+            at = words.emplace(word, row ? row->bits : 0).first;
+        }
+        const u64 bit = u64{1} << b.n % 64;
+        if (at->second & bit)
+            return Error(Code::Invalid,
+                         "block " + std::to_string(b.n) + " of " + show(id) + " was used before: write it under a new id");
+        at->second |= bit;
+    }
+    putUsed(ctx, id, content, words);
+    return Ok{};
+}
+
+std::vector<BlockRef> useTheRest(Context& ctx, ReservationId id, ContentId content, const std::vector<BlockRef>& blocks) {
+    std::vector<BlockRef> rest;
+    std::map<u32, u64> words;
+    for (const BlockRef& b : blocks) {
+        const u32 word = b.id.n / 64;
+        auto at = words.find(word);
+        if (at == words.end()) {
+            const auto row = Used::get(ctx.rows, {id, content, word});
+            at = words.emplace(word, row ? row->bits : 0).first;
+        }
+        const u64 bit = u64{1} << b.id.n % 64;
+        if (at->second & bit) {
+            PROBE("blocks are abandoned that were committed");
+            continue;
+        }
+        at->second |= bit;
+        rest.push_back(b);
+    }
+    // From level 6 on, the content can still be committed with other blocks: a writer abandons the spans that it has moved.
+    if (ctx.now.level < CountUncommitted::kSince) putUsed(ctx, id, content, words);
+    else
+        for (const auto& [word, bits] : words) Used::put(ctx.rows, {id, content, word}, {bits});
+    return rest;
+}
+
+namespace {
+
+// What it had used; the row itself is gone, so nobody can use any of it again.
+void forgetUsed(Context& ctx, ReservationId id) {
+    std::vector<UsedKey> gone;
+    Used::scan(ctx.rows, id, [&](const UsedKey& key, const UsedRow&) {
+        gone.push_back(key);
+        return gone.size() < kUsedPerStep;
+    });
+    for (const UsedKey& key : gone) Used::erase(ctx.rows, key);
+    std::vector<UsedIdsKey> ids; // bounded by kMostIds
+    UsedIds::scan(ctx.rows, id, [&](const UsedIdsKey& key, const UsedIdsRow&) {
+        ids.push_back(key);
+        return true;
+    });
+    for (const UsedIdsKey& key : ids) UsedIds::erase(ctx.rows, key);
+    if (gone.size() == kUsedPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kUsedIds, id.value);
+}
+
+} // namespace
+} // namespace skua::shard::reservations
+
+namespace skua::shard::expiry {
+
+template <>
+void expire<ExpiryKind::kReservation>(Context& ctx, const ExpiryKey& key, const Expiry&) {
+    const ReservationId id{key.id};
+    const auto row = Reservations::get(ctx.rows, {id});
+    if (!row) return;
+    if (row->until > ctx.now.age) {
+        PROBE("a reservation that was used meanwhile does not end yet");
+        file(ctx, Due::at(row->until), ExpiryKind::kReservation, id.value);
+        return;
+    }
+    Reservations::erase(ctx.rows, {id});
+    reservations::forgetUsed(ctx, id);
+}
+
+template <>
+void expire<ExpiryKind::kUsedIds>(Context& ctx, const ExpiryKey& key, const Expiry&) {
+    reservations::forgetUsed(ctx, {key.id});
+}
+
+} // namespace skua::shard::expiry

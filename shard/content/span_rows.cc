@@ -1,0 +1,148 @@
+#include "shard/content/span_rows.h"
+
+#include <algorithm>
+#include "shard/content/contents.h"
+#include "shard/names/expiry.h"
+
+namespace skua::shard {
+
+void SpanRowsOf::finish() {
+    for (const auto& [service, difference] : counts_.all()) {
+        if (difference == 0) continue;
+        const OnServiceKey key{service, content_};
+        const auto row = OnServices::get(ctx_.rows, key);
+        const i64 blocks = (row ? row->blocks : 0) + difference;
+        if (blocks > 0) OnServices::put(ctx_.rows, key, {static_cast<u32>(blocks)});
+        else OnServices::erase(ctx_.rows, key);
+    }
+}
+
+void SpanRowsOf::setBlocks(const SpanRecord& s, const std::vector<BlockRef>& blocks) {
+    for (SpanRecord& row : s.partial() ? rowsOfBlocks(ctx_.rows, content_, s) : std::vector{s}) {
+        erase(row);
+        row.blocks = blocks;
+        put(row);
+    }
+}
+
+std::vector<SpanRecord> rowsOfBlocks(const store::Reader& rows, ContentId content, const SpanRecord& s) {
+    std::vector<SpanRecord> found;
+    const auto visit = [&](const SpanKey&, const SpanRecord& row) {
+        if (row.sameBlocks(s)) found.push_back(row);
+        return row.end() < s.origin() + s.length;
+    };
+    SpanRows::scan(rows, ContentPrefix{content}, visit, SpanKey{content, s.origin()});
+    return found;
+}
+
+void letWait(Context& ctx, ContentId content, const std::vector<BlockRef>& blocks, u64 bytes) {
+    if (blocks.empty()) return;
+    constexpr std::size_t kPerRow = 128;
+    const Wall since = ctx.now.wall;
+    if (ctx.now.level < kEditsLevel) bytes = 0;
+    else
+        ReplacedTotal::put(ctx.rows, {},
+                           {ReplacedTotal::get(ctx.rows, {}).value_or(ReplacedTotalRow{}).bytes + bytes, ctx.now.age});
+    u32 part = 0;
+    for (std::size_t i = 0; i < blocks.size(); i += kPerRow) {
+        const std::size_t end = std::min(blocks.size(), i + kPerRow);
+        Replaced::put(ctx.rows, {content, since, part++},
+                      {{blocks.begin() + static_cast<i64>(i), blocks.begin() + static_cast<i64>(end)}, i == 0 ? bytes : 0});
+    }
+    expiry::file(ctx, Due::at(Age{ctx.now.age.value + kSafeAge}), ExpiryKind::kReplacedSpan, content.value, since.value);
+}
+
+namespace contents {
+namespace {
+
+// The first span that begins in [from, to].
+std::optional<SpanRecord> firstIn(const store::Reader& rows, ContentId content, u64 from, u64 to) {
+    std::optional<SpanRecord> found;
+    SpanRows::scan(
+        rows, ContentPrefix{content},
+        [&](const SpanKey& key, const SpanRecord& s) {
+            if (key.offset <= to) found = s;
+            return false;
+        },
+        SpanKey{content, from});
+    return found;
+}
+
+} // namespace
+
+std::optional<SpanRecord> spanAt(const store::Reader& rows, ContentId content, u64 offset) {
+    // Rows can be found only forwards. Go back in growing steps until some span begins before or at `offset`.
+    u64 back = 1u << 16, from = 0;
+    std::optional<SpanRecord> best;
+    for (;; back = back > (u64{1} << 60) ? back : back * 4) {
+        from = offset > back ? offset - back : 0;
+        best = firstIn(rows, content, from, offset);
+        if (best || from == 0) break;
+    }
+    if (!best) return std::nullopt;
+    // Then halve, towards the last one that does.
+    u64 low = best->offset + 1, high = offset;
+    while (low <= high) {
+        if (best->end() > offset) break; // spans do not overlap: this is it
+        const u64 middle = low + (high - low) / 2;
+        if (auto s = firstIn(rows, content, middle, high)) {
+            best = std::move(s);
+            low = best->offset + 1;
+        } else {
+            if (middle == low) break;
+            high = middle - 1;
+        }
+    }
+    if (best->end() <= offset) return std::nullopt;
+    return best;
+}
+
+bool readSpans(const store::Reader& rows, ContentId content, u64 from, u32 limit, std::vector<SpanRecord>& to) {
+    const auto first = spanAt(rows, content, from);
+    if (!first) return false;
+    bool more = false;
+    u64 next = first->offset;
+    SpanRows::scan(
+        rows, ContentPrefix{content},
+        [&](const SpanKey&, const SpanRecord& s) {
+            if (s.offset != next) return false; // a dying content: nothing may look like a hole
+            if (to.size() == limit) {
+                more = true;
+                return false;
+            }
+            next = s.end();
+            to.push_back(s);
+            return true;
+        },
+        SpanKey{content, first->offset});
+    return more;
+}
+
+Generation generationOf(const store::Reader& rows, ContentId content) {
+    const auto row = Edited::get(rows, {content});
+    return row ? row->generation : kFirstGeneration;
+}
+
+} // namespace contents
+} // namespace skua::shard
+
+namespace skua::shard::expiry {
+
+template <>
+void expire<ExpiryKind::kReplacedSpan>(Context& ctx, const ExpiryKey& key, const Expiry&) {
+    constexpr std::size_t kRowsPerStep = 4;
+    std::vector<std::pair<ReplacedKey, ReplacedRow>> found;
+    Replaced::scan(ctx.rows, ReplacedPrefix{{key.id}, {key.extra}}, [&](const ReplacedKey& at, const ReplacedRow& row) {
+        found.emplace_back(at, row);
+        return found.size() < kRowsPerStep;
+    });
+    for (const auto& [at, row] : found) {
+        Replaced::erase(ctx.rows, at);
+        contents::addGarbage(ctx, row.blocks);
+        if (auto total = ReplacedTotal::get(ctx.rows, {}))
+            ReplacedTotal::put(ctx.rows, {}, {total->bytes - row.bytes, total->last});
+    }
+    if (found.size() == kRowsPerStep) file(ctx, Due::at(ctx.now.age), ExpiryKind::kReplacedSpan, key.id, key.extra);
+}
+
+} // namespace skua::shard::expiry

@@ -1,0 +1,81 @@
+#include "shard/repair/disks.h"
+
+#include <algorithm>
+#include <map>
+#include "core/data/geometry.h"
+#include "core/data/placement.h"
+
+namespace skua::shard {
+
+void Disks::install(const registry::ClusterMap& map) {
+    std::map<std::string, u32> domains;
+    std::unordered_map<u32, u32> of_server;
+    for (const registry::ServerRow& server : map.servers)
+        of_server[server.id.value] = domains.emplace(server.domain, domains.size() + 1).first->second;
+    std::unordered_map<u32, Disk> now;
+    std::vector<bool> taken(domains.size() + 1);
+    takers_.clear();
+    for (const registry::DiskRow& row : map.disks) {
+        const Disk disk{row.incarnation, row.state, of_server[row.server.value]};
+        now[row.id.value] = disk;
+        last_ = std::max(last_, row.id);
+        if (row.state != registry::DiskState::kUp || taken[disk.domain]) continue;
+        taken[disk.domain] = true;
+        takers_.push_back(row.id);
+    }
+    if (changes_ == 0 || now != disks_) changes_++;
+    disks_ = std::move(now);
+    policy_ = map.policy;
+}
+
+// Pressure ends retention, so only disks that say they are full may cause it. Silent and draining ones must not,
+// nor those that have stopped taking blocks after errors. These report no free space at all.
+void Disks::hear(const std::vector<registry::DiskHint>& hints) {
+    reports_++;
+    std::vector<u64> free, size; // by failure domain
+    std::size_t heard = 0, expected = 0;
+    for (const registry::DiskHint& hint : hints) {
+        // The map lists a replaced disk as dead. Reclaim keeps past versions while a span has a block on a dead disk.
+        expected += state(hint.id) != registry::DiskState::kRemoved && state(hint.id) != registry::DiskState::kDead;
+        if (!takesBlocks(hint.id) || !hint.up || hint.free == 0) continue;
+        heard++;
+        free.resize(std::max<std::size_t>(free.size(), domain(hint.id) + 1));
+        size.resize(free.size());
+        free[domain(hint.id)] += hint.free;
+        size[domain(hint.id)] += hint.free + hint.used;
+    }
+    const u32 span = geometry::maxSpan(policy_);
+    const Geometry g = geometry::choose(policy_, span);
+    const u32 least = std::min<u32>(g.blocks(), g.data + 1u);
+    const u64 room = roomPerBlock(free, g.blocks(), least) * g.data;
+    capacity_ = roomPerBlock(size, g.blocks(), least) * g.data;
+    exhausted_ = room < std::max<u64>(capacity_ / 100, 2 * u64{span});
+    const bool full = exhausted_ || (pressure_ == Pressure::kFull && room < capacity_ / 10);
+    if (room >= capacity_ / 4) pressure_ = Pressure::kNone;
+    else if (heard == expected && full) pressure_ = Pressure::kFull;
+    else if (heard == expected && room < capacity_ / 20) pressure_ = Pressure::kVeryShort;
+    else pressure_ = Pressure::kShort;
+}
+
+registry::DiskState Disks::state(BlockServiceId disk) const {
+    const auto known = disks_.find(disk.value);
+    return known == disks_.end() ? registry::DiskState::kRemoved : known->second.state;
+}
+
+Standing Disks::standing(BlockServiceId disk) const {
+    // Ids are given in order: one above all that we know is a new disk, and our map is old.
+    if (disk > last_) return Standing::kThere;
+    switch (state(disk)) {
+        case registry::DiskState::kDraining: return Standing::kLeaving;
+        case registry::DiskState::kDead:
+        case registry::DiskState::kRemoved: return Standing::kLost;
+        default: return Standing::kThere;
+    }
+}
+
+u32 Disks::domain(BlockServiceId disk) const {
+    const auto known = disks_.find(disk.value);
+    return known == disks_.end() ? 0 : known->second.domain;
+}
+
+} // namespace skua::shard

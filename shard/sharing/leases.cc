@@ -1,0 +1,88 @@
+#include "shard/sharing/leases.h"
+
+#include "core/data/names.h"
+#include "shard/names/entries.h"
+#include "shard/names/expiry.h"
+
+namespace skua::shard {
+
+namespace leases {
+namespace {
+
+std::optional<Held> leaseOn(const Reading& r, InodeId dir) {
+    if (!dir.isDirectory() || !(dir.counter() & InodeId::kByShard)) return std::nullopt;
+    const auto row = Inodes::get(r.rows, {dir});
+    if (!row || row->lease == 0) return std::nullopt;
+    const auto session = LeaseSessions::get(r.rows, {row->lease});
+    if (!session) return std::nullopt;
+    return Held{dir, row->lease, *session};
+}
+
+Due fileRemoval(Context& ctx, u64 token, Age until) {
+    return expiry::file(ctx, Due::at(Age{until.value + kExpiredStays}), ExpiryKind::kLeaseSession, token);
+}
+
+// `ls -l` of the parent asks these, and must not wait for a holder that has died. A holder never decides their answers.
+template <class Op>
+constexpr bool kNeedsNoRecall = std::is_same_v<Op, GetXattr> || std::is_same_v<Op, ListXattr> || std::is_same_v<Op, GetParent>;
+
+} // namespace
+
+bool grant(Context& ctx, const MakeDirHere& op) {
+    if (op.lease == 0) return false;
+    const Age until{ctx.now.age.value + kSessionLives};
+    std::optional<LeaseSessionRow> session = LeaseSessions::get(ctx.rows, {op.lease});
+    if (op.lease == op.inode.value) session = {ctx.client, until, 0, fileRemoval(ctx, op.lease, until)};
+    if (!session || session->client != ctx.client) return false;
+    session->until = until;
+    LeaseSessions::put(ctx.rows, {op.lease}, *session);
+    return true;
+}
+
+std::optional<Held> inTheWay(const Reading& r, const Request& request) {
+    std::optional<Held> found;
+    const auto look = [&](InodeId inode) {
+        if (found) return;
+        if (auto held = leaseOn(r, inode); held && held->session.client != r.client) found = held;
+    };
+    std::visit(
+        [&]<class Op>(const Op& op) {
+            if constexpr (!kNeedsNoRecall<Op>) eachInodeOf(op, look);
+        },
+        request);
+    // This holds for the holder, too: it cannot know which directory a name outside its leases refers to.
+    if (const auto* remove = std::get_if<RemoveDirHere>(&request); remove && !found && checkName(remove->name))
+        if (const auto entry = entries::visible(r.rows, remove->dir, remove->name)) found = leaseOn(r, entry->target);
+    return found;
+}
+
+void end(Context& ctx, u64 token) {
+    const auto session = LeaseSessions::get(ctx.rows, {token});
+    if (!session) return;
+    const bool allowed = ctx.own ? session->until <= ctx.now.age : session->client == ctx.client;
+    if (!allowed) return;
+    expiry::unfile(ctx, session->filed, ExpiryKind::kLeaseSession, token);
+    LeaseSessions::erase(ctx.rows, {token});
+}
+
+void endAll(store::Transaction& rows) {
+    std::vector<LeaseSessionKey> all;
+    LeaseSessions::scan(rows, OnlyKey{}, [&](const LeaseSessionKey& key, const LeaseSessionRow&) {
+        all.push_back(key);
+        return true;
+    });
+    for (const LeaseSessionKey& key : all) LeaseSessions::erase(rows, key);
+}
+
+} // namespace leases
+
+template <>
+void expiry::expire<ExpiryKind::kLeaseSession>(Context& ctx, const ExpiryKey& key, const Expiry&) {
+    auto session = LeaseSessions::get(ctx.rows, {key.id});
+    if (!session) return;
+    if (session->until.value + leases::kExpiredStays <= ctx.now.age.value) return LeaseSessions::erase(ctx.rows, {key.id});
+    session->filed = leases::fileRemoval(ctx, key.id, session->until);
+    LeaseSessions::put(ctx.rows, {key.id}, *session);
+}
+
+} // namespace skua::shard
