@@ -82,7 +82,7 @@ Error noMap(const Given& given, const Look& look) {
         Code::Unavailable,
         look.why + named +
             ". Is the cluster running? `skua cluster up` starts a local one. If it runs, its registry may have lost its "
-            "majority (docs/operations.md)");
+            "majority (docs/recovery.md)");
 }
 
 } // namespace

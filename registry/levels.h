@@ -1,5 +1,5 @@
-// Levels: which releases the cluster's servers run, and when its level rises (core/base/version.h; docs/operations.md,
-// "Upgrading"). The memory of the registry's leader; without leadership it is empty. Pure.
+// Levels: which releases the cluster's servers run, and when its level rises (core/base/version.h; docs/upgrades.md,
+// "Levels"). The memory of the registry's leader; without leadership it is empty. Pure.
 //
 //   level 2, ready 2 ── every server knows level 4, for ten minutes or until an administrator says so ──► level 4, ready 2
 //   level 4, ready 2 ── the folders of every server have format 4, so that no earlier release opens them ──► level 4, ready 4

@@ -140,7 +140,7 @@ public:
             }
             // One member: nobody else has what was lost. The group stays down rather than forget a promise.
             // Nor can the others go on: nothing is appended behind damage.
-            server_->setTroubleOfAll("its log is damaged (" + log_->trouble() + "); docs/operations.md says how to repair it");
+            server_->setTroubleOfAll("its log is damaged (" + log_->trouble() + "); docs/recovery.md says how to repair it");
         }
         log::info("recovered records={} foreign={} groups={} bytes={} ms={}", records, foreign, server_->appliedIndexes().size(),
                   bytes, (ring_.now().value - began) / kMillisecond);

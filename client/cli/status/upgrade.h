@@ -1,5 +1,5 @@
 // What is to be said about an upgrade: which server runs which release, what the next level waits for, and what to type next.
-// Pure; `admin upgrade` and `status` show it. Design: docs/operations.md, "Upgrading".
+// Pure; `admin upgrade` and `status` show it. Design: docs/upgrades.md.
 #pragma once
 
 #include <functional>
