@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """Breaks a copy of the tree in one way after the other; the simulator must notice, within 500 seeds.
 
-    python3 tests/sim/mutations.py [NAME...]      make test-long SUITES=mutations      (docs/testing.md has the results)
+    python3 tests/sim/mutations.py [NAME...]      make test-long SUITES=mutations      (docs/testing.md lists the bugs)
 
 A line of the table: name, edits (file, text, what it becomes; the first place, however it is laid out), and where the simulator cannot be
 lucky enough a unit test that must fail instead: of the 16 that the project has promised to find (all but EXTRA) for two at most. If a text is
 not found the script says so: mend the table. One process at a time; SEEDS=n other than 500, FROM=n other than 1, KEEP=1 leaves
-build/mutations. Ends with the table as docs/testing.md has it."""
+build/mutations. Ends with a table of the seeds that found the bugs."""
 import os, re, shutil, signal, subprocess, sys, time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
