@@ -10,7 +10,7 @@
 #include "blocks/service.h"
 #include "blocks/store/disk_opener.h"
 #include "blocks/tools.h"
-#include "blocks/work/membership.h"
+#include "blocks/work/workers.h"
 #include "core/async/signals.h"
 #include "core/base/config.h"
 #include "core/base/descriptors.h"
@@ -47,10 +47,10 @@ std::string baseName(const std::string& path) {
     return path.substr(begin == path.npos ? 0 : begin + 1, end - (begin == path.npos ? 0 : begin + 1) + 1);
 }
 
-Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& service, Membership& membership) {
+Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& service, Workers& workers) {
     const int signal = co_await signals.wait();
     log::info("stopping signal={}", signal);
-    membership.stop();
+    workers.stop();
     co_await server.stop();
     co_await service.leave(kStopPatienceNs);
     ring.stop();
@@ -113,7 +113,7 @@ int run(RunFlags& flags) {
     net::Pool pool(*ring, net::Credentials::server(*keys, flags.name));
     service.setTransport(pool);
 
-    MembershipOptions mine;
+    WorkOptions mine;
     mine.name = flags.name;
     mine.domain = flags.common.domain.empty() ? flags.name : flags.common.domain;
     mine.disk_class = flags.disk_class;
@@ -143,10 +143,10 @@ int run(RunFlags& flags) {
     mine.scrub_ns = flags.scrub_days * kDay;
     mine.unclaimed_ns = flags.unclaimed_hours * kHour;
     mine.repair_bytes_per_s = flags.repair_mib_s << 20;
-    Membership membership(*ring, pool, service, mine);
-    membership.start();
+    Workers workers(*ring, pool, service, mine);
+    workers.start();
     log::info("serving name={} address={} disks={} {}", flags.name, mine.address.text, dirs.size(), versionText());
-    ring->spawn(waitForEnd(signals, *ring, server, service, membership));
+    ring->spawn(waitForEnd(signals, *ring, server, service, workers));
     ring->run();
     monitor.stop(); // a disk that hangs keeps this process alive, and the next one needs the port
     log::info("stopped name={}", flags.name);

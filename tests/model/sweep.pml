@@ -12,8 +12,9 @@
      Shard    what its log applies, one entry a step: shard/content/reservations.cc:make, :use, :useContent, :useBlocks,
               shard/content/contents.cc:stage, :make, :toPast, :restore, :die, shard/content/contents_blocks.cc:fates, and the
               expiry rows (shard/names/expiry.cc:purge) of reservations, staged, past and replaced.
-     Service  one disk: blocks/store/store_write.cc:makeDurable, blocks/work/membership.cc:sweep, :ask, :garbageOf,
-              blocks/store/store_read.cc:erase, :settle; it crashes, and forgets what is under way.
+     Service  one disk: blocks/store/store_write.cc:makeDurable, blocks/work/sweep.cc:sweep, :ask,
+              blocks/work/garbage.cc:garbageOf, blocks/store/store_read.cc:erase, :settle; it crashes,
+              and forgets what is under way.
 
    Abstracted: time. A reservation ends, a staged content is given up, a past one is purged, a replaced block
    becomes garbage at any moment at all; so no limit (1 h, 24 h, 30 min) is what safety rests on. A request,

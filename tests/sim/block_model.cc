@@ -198,7 +198,7 @@ void BlockLife::write(const blocks::WriteBlock& request, Answer answer) {
     });
 }
 
-// --- as blocks/work/membership.cc has it ------------------------------------------------------------------------
+// --- as the workers in blocks/work/ have it ---------------------------------------------------------------------
 
 Task<bool> BlockLife::registerAll() {
     registry::Register request;

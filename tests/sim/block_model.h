@@ -78,7 +78,7 @@ private:
     void erase(const BlockId& id);
     Task<> bury();
 
-    // block_repair.cc: as blocks/work/membership_repair.cc
+    // block_repair.cc: as blocks/work/repair.cc
     Task<> repair();
     Task<bool> repairsOf(ShardId shard);
     std::vector<shard::RepairTaker> takers() const;
@@ -100,7 +100,7 @@ private:
     NodeClock clock_;
     SimTransport transport_;
     raft::Directory directory_;
-    net::GroupCaller caller_; // registry and shards, as blocks/work/membership.cc
+    net::GroupCaller caller_; // registry and shards, as blocks/work/cluster.cc
     net::GroupCaller follower_;
     ServerId server_;
     Incarnation process_;

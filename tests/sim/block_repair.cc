@@ -1,4 +1,4 @@
-// What a block service does in runs that lose disks: repair, as blocks/work/membership_repair.cc has it, and the scrub's reports.
+// What a block service does in runs that lose disks: repair, as blocks/work/repair.cc has it, and the scrub's reports.
 // A block has no bytes here: it can be made again if enough others of its span are good, on services that are up.
 #include <algorithm>
 #include "tests/sim/cluster.h"

@@ -1,4 +1,4 @@
-// admin scrub --now: reads a whole disk at once. Servers do the same slowly all the time (blocks/work/membership_scrub.cc).
+// admin scrub --now: reads a whole disk at once. Servers do the same slowly all the time (blocks/work/scrub.cc).
 #include <fmt/format.h>
 #include <map>
 #include <nlohmann/json.hpp>

@@ -1,5 +1,5 @@
 // A block service's part in a cluster, against a registry and a shard that are played by the test.
-#include "blocks/work/membership.h"
+#include "blocks/work/workers.h"
 
 #include <gtest/gtest.h>
 #include <stdlib.h>
@@ -205,7 +205,7 @@ protected:
         std::filesystem::remove_all(dir);
     }
     void join(u64 unclaimed_ns = 0, u64 scrub_ns = 0) {
-        MembershipOptions o;
+        WorkOptions o;
         o.unclaimed_ns = unclaimed_ns;
         o.name = "blocks-0";
         o.registry = {"r:1"};
@@ -216,7 +216,7 @@ protected:
         o.sweep_ns = o.garbage_ns = 20 * kMillisecond;
         o.first_ask_ns = 0;
         o.ask_again_ns = kMillisecond;
-        member = std::make_unique<Membership>(*ring, cluster, service, o);
+        member = std::make_unique<Workers>(*ring, cluster, service, o);
         member->start();
     }
     void turn() { runBlocking(*ring, sleepFor(*ring, 5 * kMillisecond)); }
@@ -259,7 +259,7 @@ protected:
     Service service;
     FakeCluster cluster;
     std::string dir;
-    std::unique_ptr<Membership> member;
+    std::unique_ptr<Workers> member;
 };
 
 TEST_F(MembershipTest, ANewDiskGetsItsNumberAndKeepsIt) {

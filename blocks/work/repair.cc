@@ -1,13 +1,6 @@
-// Repair: blocks that spans miss are written again on the disks of this process. The shards' leaders say which
-// (shard/repair/repairs.h).
-//
-//   TakeRepairs ─► an id for the new block ─► rebuilt from the span's other blocks, its sum checked ─► ReplaceBlock
-//
-// A disk takes a few blocks at a time; background.h has how fast. Blocks that were written and not put in place are given back;
-// those of a process that died are found by the sweep.
-#include <algorithm>
-#include "blocks/work/membership.h"
-#include "core/base/log.h"
+#include "blocks/work/repair.h"
+
+#include "blocks/work/rebalance.h"
 #include "core/data/geometry.h"
 
 namespace skua::blocks {
@@ -16,31 +9,28 @@ namespace {
 
 constexpr u32 kTogether = 4;                             // blocks that a disk writes at a time
 constexpr u64 kLeastRoom = 2 * u64{kMaxBlock};           // else the disk is left to clients
-constexpr u64 kAskGapNs = 50 * kMillisecond;             // between two shards on average, while there is nothing to do
 constexpr u64 kSilentNs = kSecond, kSilentFor = kMinute; // of a shard without a leader: the others are not to wait for it
 constexpr u32 kPerReservation = 10'000;                  // blocks; a shard remembers each until the reservation ends
 constexpr u64 kReservationNs = 20 * kMinute;             // it ends an hour after its last use
 
 } // namespace
 
-Task<> Membership::repair() {
+Task<> RepairWorker::repair(RebalanceWorker& rebalancer) {
     u64 eager = ~u64{0}; // the longest pause in ns; it doubles while there is nothing to do
     while (!stopping_.isSet()) {
         const u64 started = ring_.now().value;
         bool any = false;
-        for (u32 shard = 0; shard < map_.shards && !stopping_.isSet(); shard++) {
-            const ShardId id{static_cast<u16>(shard)};
+        for (ShardId id{0}; mayAsk(id); id.value++) {
             const bool some = co_await repairsOf(id);
             any = any || some;
         }
         if (any) eager = kAskGapNs;
-        if (!any) any = co_await rebalance();
+        if (!any) any = co_await rebalancer.rebalance();
         if (any) continue;
         // After some work, more is likely: a shard offers only a part of its queue at a time, and its survey may still run.
         const u64 round = std::min(eager, std::max(map_.local ? kSecond : 3 * kSecond, map_.shards * kAskGapNs));
         eager = 2 * round;
-        const u64 took = ring_.now().value - started, left = took < round ? round - took : kMillisecond;
-        auto pause = workIsLikely_.wait(ring_, left);
+        auto pause = workIsLikely_.wait(ring_, leftOf(round, started));
         const bool likely = co_await pause;
         workIsLikely_.reset();
         if (likely) eager = kAskGapNs;
@@ -48,14 +38,12 @@ Task<> Membership::repair() {
     co_return Ok{};
 }
 
-// Disks that may take blocks now.
-std::vector<shard::RepairTaker> Membership::takers() const {
+std::vector<shard::RepairTaker> RepairWorker::takers() const {
     std::vector<shard::RepairTaker> able;
     const u64 now = ring_.now().value;
-    for (std::size_t i = 0; i < service_.disks().size(); i++) {
-        const Served& d = *service_.disks()[i];
-        const Repairing& r = repairing_[i];
-        if (!usable(i) || !d.takesBlocks() || d.store->freeBytes() < kLeastRoom || now < r.next.value) continue;
+    for (const Repairing& r : repairing_) {
+        const Served& d = r.served;
+        if (!usable(d) || !d.takesBlocks() || d.store->freeBytes() < kLeastRoom || now < r.next.value) continue;
         const u32 most = d.background.clientsAreHere() ? 1 : kTogether;
         if (r.running < most) able.push_back({d.disk.info().service, most - r.running});
     }
@@ -63,9 +51,8 @@ std::vector<shard::RepairTaker> Membership::takers() const {
 }
 
 // True: there was something to do.
-Task<bool> Membership::repairsOf(ShardId shard) {
-    shard::TakeRepairs ask;
-    ask.takers = takers();
+Task<bool> RepairWorker::repairsOf(ShardId shard) {
+    shard::TakeRepairs ask{.takers = takers()};
     const auto soon = [this](const Repairing& r) { return r.running > 0 || r.next > ring_.now(); };
     while (ask.takers.empty() && std::ranges::any_of(repairing_, soon) && !stopping_.isSet()) {
         auto one = repaired_.wait(ring_, 20 * kMillisecond);
@@ -83,21 +70,20 @@ Task<bool> Membership::repairsOf(ShardId shard) {
     co_return !given->repairs.empty();
 }
 
-void Membership::begin(const shard::Repair& task) {
-    for (std::size_t i = 0; i < service_.disks().size(); i++)
-        if (service_.disks()[i]->disk.info().service == task.to) {
-            repairing_[i].running++;
-            ring_.spawn(repairOne(i, task));
+void RepairWorker::begin(const shard::Repair& task) {
+    for (Repairing& r : repairing_)
+        if (r.served.disk.info().service == task.to) {
+            r.running++;
+            ring_.spawn(repairOne(r, task));
         }
 }
 
-Task<> Membership::repairOne(std::size_t disk, shard::Repair task) {
+Task<> RepairWorker::repairOne(Repairing& r, shard::Repair task) {
     const u64 began = ring_.now().value;
-    const auto done = co_await repairBlock(disk, task);
+    const auto done = co_await repairBlock(r.served, task);
     if (!done)
         log::warn("block not repaired content={} offset={} block={} service={} error=\"{}\"", task.content.value,
                   task.span.offset, task.index, task.to.value, done.error().message());
-    Repairing& r = repairing_[disk];
     const u64 length = geometry::blockLength(task.span.geometry, task.span.length);
     if (options_.repair_bytes_per_s) // counted from the beginning on
         r.next = Monotonic{std::max(r.next.value, began) + length * kSecond / options_.repair_bytes_per_s};
@@ -107,7 +93,7 @@ Task<> Membership::repairOne(std::size_t disk, shard::Repair task) {
 }
 
 // An id that nobody else gives: counted under a reservation of this process.
-Task<Result<BlockId>> Membership::newBlock(ContentId content) {
+Task<Result<BlockId>> RepairWorker::newBlock(ContentId content) {
     const u16 shard = content.shard().value;
     const auto fresh = [&] {
         const auto at = reserved_.find(shard);
@@ -115,8 +101,7 @@ Task<Result<BlockId>> Membership::newBlock(ContentId content) {
                ring_.now().value < at->second.since.value + kReservationNs;
     };
     if (!fresh()) {
-        shard::ReserveIds ask;
-        ask.count = 1;
+        shard::ReserveIds ask{.count = 1};
         CO_TRY(const auto given, co_await shards_.mutate(groupOf(content.shard()), ask));
         if (!fresh()) reserved_[shard] = {given.reservation, ring_.now(), 0}; // another task may have been faster
     }
@@ -125,23 +110,23 @@ Task<Result<BlockId>> Membership::newBlock(ContentId content) {
 }
 
 // Where the span's other blocks are, and the block itself if it is being moved.
-std::vector<RebuildSource> Membership::sourcesOf(const shard::Repair& task) const {
+std::vector<RebuildSource> RepairWorker::sourcesOf(const shard::Repair& task) const {
     std::vector<RebuildSource> sources, bad; // bad blocks come last: parts of them may be right, and sums tell which
     for (std::size_t i = 0; i < task.span.blocks.size(); i++) {
         const BlockRef& b = task.span.blocks[i];
         if (b.service.value == 0) continue;
         for (const registry::DiskRow& disk : map_.disks) {
             if (disk.id != b.service || disk.state == registry::DiskState::kDead) continue;
-            const auto at = servers_.find(disk.server.value);
-            if (at != servers_.end()) (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
+            const auto at = cluster_.servers().find(disk.server.value);
+            if (at != cluster_.servers().end())
+                (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
         }
     }
     sources.insert(sources.end(), bad.begin(), bad.end());
     return sources;
 }
 
-Task<Result<>> Membership::repairBlock(std::size_t disk, const shard::Repair& task) {
-    const Served& d = *service_.disks()[disk];
+Task<Result<>> RepairWorker::repairBlock(const Served& d, const shard::Repair& task) {
     if (task.index >= task.span.blocks.size()) co_return Error(Code::Invalid, "no such block");
     const BlockRef& old = task.span.blocks[task.index];
     RebuildBlock make;
@@ -170,10 +155,7 @@ Task<Result<>> Membership::repairBlock(std::size_t disk, const shard::Repair& ta
     if (told) co_return Ok{};
     if (told.code() == Code::Expired) reserved_.erase(task.content.shard().value); // the next block gets another one
     // It may have been put in place, if only the answer was lost: then the shard keeps it.
-    shard::AbandonBlocks abandon;
-    abandon.reservation = id.reservation;
-    abandon.content = task.content;
-    abandon.blocks.push_back(replace.block);
+    shard::AbandonBlocks abandon{.reservation = id.reservation, .content = task.content, .blocks = {replace.block}};
     (void)co_await shards_.mutate(shard, std::move(abandon));
     co_return told.error();
 }

@@ -1,9 +1,5 @@
-// Rebalancing: while nothing needs repair, disks that are clearly emptier than others take blocks of these.
-//
-//   GetMap (how full all are) ─► balance.h ─► TakeMoves ─► as a repair (membership_repair.cc), copied from the old disk
-#include <algorithm>
-#include "blocks/work/balance.h"
-#include "blocks/work/membership.h"
+#include "blocks/work/rebalance.h"
+
 #include "core/data/geometry.h"
 
 namespace skua::blocks {
@@ -17,10 +13,9 @@ constexpr u64 kSearchGapNs = 100 * kMillisecond;                   // while a sh
 } // namespace
 
 // How full all disks are, and what ours want of others.
-Task<> Membership::lookAtFills() {
+Task<> RebalanceWorker::lookAtFills() {
     fillsAt_ = Monotonic{ring_.now().value + (map_.local ? kLocalLookNs : kLookNs)};
-    registry::GetMap ask;
-    ask.since = map_.version;
+    registry::GetMap ask{.since = map_.version};
     const auto told = co_await registry_.query(kRegistryGroup, ask);
     if (!told) co_return Ok{};
     std::vector<Fill> fills;
@@ -33,8 +28,7 @@ Task<> Membership::lookAtFills() {
             if (fill.disk == disk->disk.info().service) fill.used = service_.infoOf(*disk).used;
     if (!want(fills)) co_return Ok{};
     shard::GetMoves about; // what has moved away: it is still there for a while
-    for (u32 shard = 0; shard < map_.shards && !stopping_.isSet(); shard++) {
-        const ShardId id{static_cast<u16>(shard)};
+    for (ShardId id{0}; mayAsk(id); id.value++) {
         const auto moves = co_await shards_.query(groupOf(id), about);
         if (!moves) continue;
         for (const shard::MoveRest& rest : moves->rest)
@@ -46,13 +40,12 @@ Task<> Membership::lookAtFills() {
 }
 
 // True: one of our disks wants blocks.
-bool Membership::want(const std::vector<Fill>& fills) {
+bool RebalanceWorker::want(const std::vector<Fill>& fills) {
     bool any = false;
-    for (std::size_t i = 0; i < service_.disks().size(); i++) {
-        Balancing& b = balancing_[i];
-        const BlockServiceId id = service_.disks()[i]->disk.info().service;
+    for (Balancing& b : balancing_) {
+        const BlockServiceId id = b.served.disk.info().service;
         const auto own = std::ranges::find(fills, id, &Fill::disk);
-        b.wanted = own == fills.end() || !usable(i) ? Wanted{} : wantedBy(*own, fills, b.filling);
+        b.wanted = own == fills.end() || !usable(b.served) ? Wanted{} : wantedBy(*own, fills, b.filling);
         b.filling = !b.wanted.from.empty();
         if (own != fills.end()) b.percent = static_cast<u32>(own->share() * 100);
         any = any || b.filling;
@@ -60,24 +53,20 @@ bool Membership::want(const std::vector<Fill>& fills) {
     return any;
 }
 
-std::vector<shard::MoveTaker> Membership::moveTakers() const {
+std::vector<shard::MoveTaker> RebalanceWorker::moveTakers() const {
     std::vector<shard::MoveTaker> able;
-    for (const shard::RepairTaker& taker : takers())
-        for (std::size_t i = 0; i < service_.disks().size(); i++) {
-            const Balancing& b = balancing_[i];
-            if (service_.disks()[i]->disk.info().service == taker.service && b.wanted.bytes > 0 && b.next <= ring_.now())
+    for (const shard::RepairTaker& taker : repair_.takers())
+        for (const Balancing& b : balancing_)
+            if (b.served.disk.info().service == taker.service && b.wanted.bytes > 0 && b.next <= ring_.now())
                 able.push_back({taker.service, b.percent, taker.most, b.wanted.from});
-        }
     return able;
 }
 
-// True: there was something to do.
-Task<bool> Membership::rebalance() {
+Task<bool> RebalanceWorker::rebalance() {
     if (ring_.now() >= fillsAt_) co_await lookAtFills();
     bool any = false, more = false, asked = false;
     for (u32 i = 0; i < map_.shards && !stopping_.isSet(); i++) {
-        shard::TakeMoves ask;
-        ask.takers = moveTakers();
+        shard::TakeMoves ask{.takers = moveTakers()};
         if (ask.takers.empty()) co_return any;
         asked = true;
         const ShardId id{static_cast<u16>(nextMoved_++ % map_.shards)};
@@ -88,10 +77,9 @@ Task<bool> Membership::rebalance() {
         any = any || !given->moves.empty();
         for (const shard::Repair& task : given->moves) {
             const u64 length = geometry::blockLength(task.span.geometry, task.span.length);
-            for (std::size_t disk = 0; disk < service_.disks().size(); disk++)
-                if (service_.disks()[disk]->disk.info().service == task.to)
-                    balancing_[disk].wanted.bytes -= std::min(balancing_[disk].wanted.bytes, length);
-            begin(task);
+            for (Balancing& b : balancing_)
+                if (b.served.disk.info().service == task.to) b.wanted.bytes -= std::min(b.wanted.bytes, length);
+            repair_.begin(task);
         }
     }
     if (any) idle_ = 0;

@@ -1,0 +1,55 @@
+#include "blocks/work/cluster.h"
+
+#include <algorithm>
+#include "core/base/config.h"
+
+namespace skua::blocks {
+
+namespace {
+
+net::CallerLimits limitsOf(u64 total_ns) { return {.total_ns = total_ns, .attempt_ns = std::min(total_ns, 5 * kSecond)}; }
+
+} // namespace
+
+Cluster::Cluster(Clock& clock, net::Transport& transport, const std::vector<std::string>& registry, std::string config)
+    : config_(std::move(config)),
+      registry_(clock, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(3 * kSecond)),
+      shards_(clock, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(10 * kSecond)) {
+    for (const auto& a : registry) addresses_.push_back(net::Address{a});
+}
+
+void Cluster::setMap(registry::ClusterMap map) {
+    map_ = std::move(map);
+    servers_.clear();
+    for (const auto& row : map_.servers) servers_[row.id.value] = row.address;
+}
+
+std::vector<net::Address> Cluster::membersOf(GroupId group) {
+    std::vector<net::Address> out;
+    for (const auto& row : map_.groups)
+        if (row.id == group)
+            for (const raft::Member& m : row.members)
+                if (const auto it = servers_.find(m.server.value); it != servers_.end()) out.push_back(it->second);
+    if (group == kRegistryGroup)
+        for (const auto& a : addresses_)
+            if (std::ranges::find(out, a) == out.end()) out.push_back(a);
+    return out;
+}
+
+net::Address Cluster::addressOf(ServerId server) {
+    const auto it = servers_.find(server.value);
+    return it == servers_.end() ? net::Address{} : it->second;
+}
+
+// After a restart the registry's ports may be others: the configuration knows.
+void Cluster::suspect(GroupId group) {
+    if (group != kRegistryGroup || config_.empty()) return;
+    const auto config = Config::load(config_);
+    if (!config) return;
+    const auto found = config->registry();
+    if (!found) return;
+    addresses_.clear();
+    for (const auto& a : *found) addresses_.push_back(net::Address{a});
+}
+
+} // namespace skua::blocks

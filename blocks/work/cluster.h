@@ -1,0 +1,37 @@
+// Cluster: what this process knows of the cluster, and how it reaches the registry and the shards. All workers share one.
+//
+// It holds the newest map, which only the heartbeat replaces. The map has no shards until the first one arrives. While the
+// registry is away, the last map stays in use. A call is repeated for 3 seconds to the registry and for 10 to a shard. Its
+// answer is not remembered, so every request must be idempotent. Everything runs on the ring's thread.
+#pragma once
+
+#include <map>
+#include "core/net/group_caller.h"
+#include "registry/messages.h"
+
+namespace skua::blocks {
+
+class Cluster final : net::GroupDirectory {
+public:
+    // The file `config` is read again when none of the addresses in `registry` answers. It may be empty.
+    Cluster(Clock& clock, net::Transport& transport, const std::vector<std::string>& registry, std::string config);
+    net::GroupCaller& registry() { return registry_; }
+    net::GroupCaller& shards() { return shards_; }
+    // The reference stays valid, but the content may change during any co_await.
+    const registry::ClusterMap& map() const { return map_; }
+    const std::map<u32, net::Address>& servers() const { return servers_; }
+    void setMap(registry::ClusterMap map);
+
+private:
+    std::vector<net::Address> membersOf(GroupId group) override;
+    net::Address addressOf(ServerId server) override;
+    void suspect(GroupId group) override;
+
+    const std::string config_;
+    net::GroupCaller registry_, shards_;
+    std::vector<net::Address> addresses_; // of the registry
+    registry::ClusterMap map_;
+    std::map<u32, net::Address> servers_; // by id
+};
+
+} // namespace skua::blocks

@@ -1,0 +1,45 @@
+// ScrubWorker: checks that the blocks of one disk are still what was written, and tells the shards about those that are not.
+//
+// Once in scrub_ns it reads every block, and asks the shards which blocks the disk should have. Damaged and missing blocks are
+// reported with ReportBad, and the shards then have them repaired (repair.h). It erases nothing. Its progress is saved on the
+// disk (scrub_state.h), so it continues there after a restart. The regular reads give way to clients (background.h).
+#pragma once
+
+#include "blocks/work/scrub_state.h"
+#include "blocks/work/worker.h"
+
+namespace skua::blocks {
+
+class ScrubWorker : Worker {
+public:
+    // `missing` counts the blocks that were found to be missing. The workers of all disks share it.
+    ScrubWorker(const Context& context, Served& disk, u64& missing) : Worker(context), disk_(disk), missing_(missing) {}
+    // Loads the saved progress, and scrubs until the process stops.
+    Task<> beginScrub();
+    // Reports all blocks that the disk misses, without pauses. It works with or without beginScrub().
+    Task<> reportMissing();
+
+private:
+    struct Again { // when a block that is marked bad is looked at next
+        Monotonic at;
+        u64 wait_ns = 0;
+        bool told = false; // its shard knows
+    };
+    Task<> scrub();
+    Task<> scrubNext();
+    u64 paceOf() const;
+    Task<> reportMarked();
+    Task<> recheck();
+    Task<> lookForMissing();
+    Task<Result<bool>> reportMissingAfter(ShardId shard, ContentId& after, u32 contents);
+    Task<Result<>> reportMissingOf(ContentId content);
+    Task<Result<>> reportBad(BlockServiceId service, std::vector<BlockId> blocks);
+
+    static constexpr u64 kCatchUp = 10 * kSecond;
+    Served& disk_;
+    u64& missing_;
+    ScrubState state_;
+    std::map<BlockId, Again> marked_;
+};
+
+} // namespace skua::blocks

@@ -1,0 +1,36 @@
+#include "blocks/work/workers.h"
+
+namespace skua::blocks {
+
+Workers::Workers(Ring& ring, net::Transport& transport, Service& service, WorkOptions options)
+    : options_(std::move(options)),
+      cluster_(ring, transport, options_.registry, options_.config),
+      context_{ring, service, options_, cluster_, stopping_} {}
+
+void Workers::start() {
+    context_.service.onAdded([this] { tendNewDisks(); });
+    tendNewDisks();
+    context_.ring.spawn(heartbeat_.beat());
+    if (options_.repairs) context_.ring.spawn(repair_.repair(rebalance_));
+}
+
+void Workers::stop() {
+    stopping_.set();
+    repair_.wake();
+}
+
+void Workers::tendNewDisks() {
+    for (std::size_t i = scrubs_.size(); i < context_.service.disks().size(); i++) {
+        Served& disk = *context_.service.disks()[i];
+        ScrubWorker& scrub = scrubs_.emplace_back(context_, disk, missing_);
+        repair_.add(disk);
+        rebalance_.add(disk);
+        context_.ring.spawn(garbage_.emplace_back(context_, disk).collectGarbage());
+        context_.ring.spawn(sweeps_.emplace_back(context_, disk).sweep());
+        if (options_.scrub_ns) context_.ring.spawn(scrub.beginScrub());
+        if (!disk.store->damage().empty()) context_.ring.spawn(scrub.reportMissing());
+    }
+    heartbeat_.announceSoon(); // the disk may have an older format
+}
+
+} // namespace skua::blocks
