@@ -239,8 +239,6 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     }
     print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what,
                       enforced && settings.size() == 1 ? "" : "for new files ", *changed, *changed == 1 ? "y" : "ies"));
-    for (const std::string& one : settings)
-        if (one.starts_with("class=") && one != "class=") print("class is stored, but has no effect yet\n");
     if (names_quota && limited && !enforced) print(kQuotaTooEarly);
     co_return Ok{};
 }
