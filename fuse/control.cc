@@ -6,8 +6,8 @@
 #include <cerrno>
 #include <cstring>
 #include "client/mounts/driver_link.h"
+#include "client/vfs/commit/leaving.h"
 #include "core/base/log.h"
-#include "fuse/leaving.h"
 #include "fuse/mount.h"
 
 namespace skua::fuse {
@@ -76,15 +76,15 @@ Task<> Control::answer(int fd) {
         (void)co_await asked;
         if (asked.result() <= 0 || ended_.isSet()) break;
         auto done = std::make_shared<Event>();
-        if (session_.connected()) mount_.start(awaitClosedFiles(mount_, done));
+        if (session_.connected()) mount_.start(awaitClosedFiles(mount_.vfs, done));
         while (!ended_.isSet() && !askerLeft(fd)) {
             // Once the kernel has hung up, the driver commits everything, and end() answers.
             const bool serves = session_.connected();
             if (serves && done->isSet()) {
-                report(fd, DriverState::kServes, lostSoFar(mount_));
+                report(fd, DriverState::kServes, lostSoFar(mount_.vfs));
                 break;
             }
-            report(fd, DriverState::kCommits, mount_.uncommitted());
+            report(fd, DriverState::kCommits, uncommitted(mount_.vfs));
             Event& next = serves ? *done : ended_;
             auto waiting = next.wait(ring_, kReportEvery);
             (void)co_await waiting;

@@ -23,6 +23,7 @@
 #include "client/mounts/mount_table.h"
 #include "client/mounts/remount.h"
 #include "client/process.h"
+#include "client/vfs/commit/leaving.h"
 #include "core/async/signals.h"
 #include "core/base/config.h"
 #include "core/base/flags.h"
@@ -151,7 +152,7 @@ struct Life {
 
 // Before it is known to be in vain, too: whoever ends this process now finds it.
 void nameUncommitted(Life& life) {
-    life.lost = life.mount.uncommitted();
+    life.lost = vfs::uncommitted(life.mount.vfs);
     leaveWord(life.settings.lost_file, life.lost.empty() ? "" : life.lost + "\n");
 }
 
@@ -164,11 +165,11 @@ void sayHowItEnded(Life& life) {
 
 Task<> watchWaiting(Life& life) {
     for (bool told = false; !told;) {
-        if (std::string lost = life.mount.losses.sentence(); lost != life.lost) { // for `skua status`
+        if (std::string lost = life.mount.vfs.losses.sentence(); lost != life.lost) { // for `skua status`
             life.lost = std::move(lost);
             leaveWord(life.settings.lost_file, life.lost + "\n");
         }
-        if (life.waiting.any()) life.waiting.anybody(life.session.handled() > 0 || life.mount.anyDue());
+        if (life.waiting.any()) life.waiting.anybody(life.session.handled() > 0 || vfs::anyDue(life.mount.vfs));
         auto next = life.told.wait(life.ring, kLookEvery);
         told = co_await next;
     }
@@ -205,7 +206,7 @@ Task<> awaitEnd(Life& life) {
 // True: all that there was is committed, or was refused. False: a server is away for longer than that.
 Task<bool> commitWithin(Life& life, u64 limit_ns) {
     auto done = std::make_shared<Event>();
-    life.mount.start(life.mount.commitAll(done));
+    life.mount.start(vfs::commitAll(life.mount.vfs, done));
     const u64 end = life.ring.now().value + limit_ns;
     bool in_time = false;
     for (u64 now = 0; !in_time && (now = life.ring.now().value) < end;) {
@@ -236,7 +237,7 @@ Task<> live(Life& life) {
         auto ended = life.session.ended().wait(life.ring, kUsersGrace);
         const bool gone = co_await ended;
         if (!gone) {
-            life.mount.tellWhoIsLeft();
+            vfs::tellWhoIsLeft(life.mount.vfs);
             life.guard.abortConnection(); // programs get errors from now on, so the next commit is the last
             auto aborted = life.session.ended().wait(life.ring, kUsersGrace);
             (void)co_await aborted;
@@ -248,7 +249,7 @@ Task<> live(Life& life) {
         finished = co_await answered;
         if (finished) {
             auto done = std::make_shared<Event>();
-            all.spawn(life.mount.finish(done));
+            all.spawn(life.mount.vfs.finish(done));
             auto ending = done->wait(life.ring, kLastGrace);
             finished = co_await ending;
         }
@@ -270,7 +271,7 @@ Task<> live(Life& life) {
     std::_Exit(life.lost.empty() ? 0 : 1);
 }
 
-int serve(Settings& settings) {
+int serveMount(Settings& settings) {
     client::ProcessOptions options;
     options.config = settings.common.config;
     options.registry = settings.common.registry;
@@ -297,7 +298,7 @@ int serve(Settings& settings) {
 
     Offload telling(ring, kTellers, "pages"); // outlives the mount's tasks
     PageDrops pages(telling);
-    Mount mount(ring, (*process)->client(), wanted);
+    Mount mount((*process)->client(), wanted);
     const std::string words = libfuseOptions(wanted);
     fuse_args args = FUSE_ARGS_INIT(0, nullptr);
     fuse_opt_add_arg(&args, "skua-fuse");
@@ -323,7 +324,7 @@ int serve(Settings& settings) {
         };
     mount.directIo = (*session)->directIo() && !wanted.cached;
     if (wanted.direct_read && !mount.directIo) log::warn("-o direct_read_mib has no effect, because it needs Linux 6.6");
-    mount.accessTimes.flags = [point = settings.mountpoint] {
+    mount.vfs.accessTimes.flags = [point = settings.mountpoint] {
         const auto mounted = client::mountedAt(point);
         return mounted ? mounted->flags : 0;
     };
@@ -463,5 +464,5 @@ int main(int argc, char** argv) {
     logging.name = "skua-fuse";
     if (auto level = log::levelOf(settings.common.log_level)) logging.level = *level;
     if (auto started = log::start(logging); !started) return skua::fuse::fail(settings, started.error());
-    return serve(settings);
+    return serveMount(settings);
 }

@@ -71,7 +71,7 @@ net::Observed observed(const Session& session, Mount& mount, const Waiting& wait
     add("skua_mount_requests_waiting", "Requests of programs that are not answered yet", session.handled());
     add("skua_mount_waits_for_servers", "1 if programs have waited for servers for seconds", !all.troubles.empty());
     add("skua_mount_unstored_bytes", "Bytes that programs wrote and that are not stored yet",
-        mount.memory.used() + mount.memory.spilled());
+        mount.vfs.memory.used() + mount.vfs.memory.spilled());
     const client::Services::Stats& stats = mount.client.services.stats;
     add("skua_mount_degraded_reads_total", "Reads that computed missing bytes from parity", stats.degraded);
     add("skua_mount_failed_block_requests_total", "Requests to block servers that failed", stats.failures);

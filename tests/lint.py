@@ -15,6 +15,7 @@ ROLES = {"registry", "shard", "cdc", "blocks"}
 MAY = dict(CORE, raft=ALL_CORE, registry=ALL_CORE | {"raft"}, shard=ALL_CORE | {"raft"}, cdc=ALL_CORE | {"raft"}, blocks=set(ALL_CORE),
            client=set(ALL_CORE), **{"client/cli": ALL_CORE | {"client"}, "fuse": ALL_CORE | {"client"}})
 WITHOUT_DESTRUCTOR = {"InodeId", "Protocols", "RenameFlags"}
+CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "mounts", "cli")      # each uses only those before it
 MAX_LINES, MAX_MESSAGES = 700, 1000       # a messages.h is a list of declarations, read by looking up
 
 
@@ -45,6 +46,19 @@ def check_includes(path, text, complain):
         complain(m.start(), f"{folder} may not include {target}")
 
 
+def check_client_layers(path, text, complain):
+    layer = lambda p: next((i for i, name in enumerate(CLIENT_LAYERS) if p.startswith(f"client/{name}/")), None)
+    for m in re.finditer(r'^#include "([^"]+)"', text, re.M):
+        if layer(path) is not None and (layer(m[1]) or 0) > layer(path):
+            complain(m.start(), f"{os.path.dirname(path)} may not include {m[1]}")
+
+
+def check_wire_types(path, code, complain):
+    if path.startswith("fuse/"):
+        for m in re.finditer(r"\b(shard|cdc)::", code):
+            complain(m.start(), f"a front end may not use {m[0]}; use client/vfs")
+
+
 def blanked(s):
     """The source with comments, strings and character literals blanked, position for position."""
     pattern = r'//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"|(?<![0-9A-Za-z_])\'(?:\\.|[^\'\\\n])*\''
@@ -73,7 +87,7 @@ def check_co_await(s, complain):
         start = max(s.rfind(c, 0, at) for c in ";{}") + 1
         before = s[start:at].strip()
         before = re.sub(r"^(?:(?:case [^:]+:|default:|else)\s*)+", "", before)
-        while (loop := re.match(r"^(?:if|while|for)\s*\((?:[^()]|\([^()]*\))*\)\s*", before)):
+        while (loop := re.match(r"^(?:if|while|for)\s*\((?:[^()]|\((?:[^()]|\([^()]*\))*\))*\)\s*", before)):
             before = before[loop.end():]
         for prefix in ("for (", "for("):
             if before.startswith(prefix):
@@ -116,7 +130,9 @@ def main():
             print(f"{path}:{text.count(chr(10), 0, at) + 1}: {why}")
 
         check_includes(path, text, complain)
+        check_client_layers(path, text, complain)
         code = blanked(text)
+        check_wire_types(path, code, complain)
         if not path.startswith("tests/unit"):
             check_co_await(code, complain)
             check_default_arguments(code, complain)

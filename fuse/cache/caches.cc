@@ -19,28 +19,22 @@ constexpr u64 kKernelFollowsWithin = 10 * kSecond;
 constexpr u64 kLastByteWithin = kSecond;
 constexpr std::size_t kFollowedAtOnce = 1024;
 
-bool showsOther(const Node& node, const Attributes& now) {
-    return node.cachedContent != now.content || node.cachedGeneration != now.generation;
-}
+bool showsOther(const Node& node, const Attributes& now) { return !kernel(node).shows(now); }
 } // namespace
-
-u64 Caches::attributesLast(InodeId inode) const {
-    const bool watched = mount_.client.metadata.watches().alive(inode.shard());
-    return static_cast<u64>((watched ? mount_.options.watched_attr_timeout : mount_.options.attr_timeout) * kSecond);
-}
 
 // The kernel ignores a reply if an invalidation arrives while its request is under way, and a read() then goes on with the old
 // size. So a new size is told without a timeout at first, which leaves nothing to invalidate until the kernel has taken it in.
 double Caches::attributeTimeout(Node& node) {
     const u64 now = mount_.clock.now().value;
-    if (node.resized) {
-        if (node.sizeToldAt == 0) node.sizeToldAt = now;
-        if (now < node.sizeToldAt + kSizeSinksIn) return 0;
-        node.resized = false;
+    if (kernel(node).resized) {
+        if (kernel(node).sizeToldAt == 0) kernel(node).sizeToldAt = now;
+        if (now < kernel(node).sizeToldAt + kSizeSinksIn) return 0;
+        kernel(node).resized = false;
     }
-    double seconds = node.pending || node.dropped ? mount_.options.attr_timeout : mount_.fresh(node);
+    double seconds = node.pending() || node.dropped() ? mount_.options.attr_timeout : mount_.vfs.attributes.fresh(node);
     if (node.locks) seconds = std::min(seconds, mount_.options.attr_timeout); // GETATTR also checks that they still hold
-    if (seconds > 0) node.cachedUntil = std::max(node.cachedUntil, now + static_cast<u64>((seconds + 1) * kSecond));
+    if (seconds > 0)
+        kernel(node).cachedUntil = std::max(kernel(node).cachedUntil, now + static_cast<u64>((seconds + 1) * kSecond));
     return seconds;
 }
 
@@ -54,22 +48,22 @@ double Caches::nameTimeout(const Node& node) const {
 
 void Caches::forgetAttributes(Node& node) {
     // The kernel may not have made the inode yet, unless it is open. Then the repeated notice has to try again.
-    if (node.handles > 0) node.cachedUntil = 0;
-    node.sizeToldAt = 0;
+    if (node.handles > 0) kernel(node).cachedUntil = 0;
+    kernel(node).sizeToldAt = 0;
     // Its pages stay (a negative offset), so this waits for nobody.
     if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
 }
 
 // The kernel takes a size only together with the last byte, which could go over a change that a program has made in a mapping.
 Task<> Caches::raiseSize(NodePtr node) {
-    const std::shared_ptr<Content> content = node->content;
+    const std::shared_ptr<vfs::Content> content = node->content;
     const u64 changed = node->changed;
     const Attributes before = node->attributes;
     const auto undisturbed = [&] {
-        return node->editors == 0 && node->changed == changed && !content->dirty() && !showsOther(*node, before) &&
+        return kernel(node).editors == 0 && node->changed == changed && !content->dirty() && !showsOther(*node, before) &&
                !showsOther(*node, node->attributes);
     };
-    if (!node->resized || before.size == 0 || !content || !offThread || !undisturbed()) co_return Ok{};
+    if (!kernel(node).resized || before.size == 0 || !content || !offThread || !undisturbed()) co_return Ok{};
     const u64 until = mount_.clock.now().value + kLastByteWithin;
     const client::FileReader::Gone late = [&] { return mount_.clock.now().value >= until; };
     const auto last = co_await content->read(before.size - 1, 1, &late);
@@ -84,17 +78,17 @@ Task<> Caches::raiseSize(NodePtr node) {
 
 Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
     // Direct handles use no pages, unless they are mapped.
-    if (!showsOther(*node, now) || (node->direct > 0 && node->editors == 0) || !mount_.dropPages) co_return Ok{};
+    if (!showsOther(*node, now) || (node->direct > 0 && kernel(node).editors == 0) || !mount_.dropPages) co_return Ok{};
     CO_TRY_OK(co_await mount_.dropPages(node->ino));
-    node->cachedContent = now.content;
-    node->cachedGeneration = now.generation;
+    kernel(node).cachedContent = now.content;
+    kernel(node).cachedGeneration = now.generation;
     co_await raiseSize(node);
     co_return Ok{};
 }
 
 bool Caches::follows(const Node& node) const {
-    const bool pages = node.editors > 0 || node.handles > node.direct;
-    return pages && node.content && !node.pending && !node.dropped && mount_.dropPages;
+    const bool pages = kernel(node).editors > 0 || node.handles > node.direct;
+    return pages && node.content && !node.pending() && !node.dropped() && mount_.dropPages;
 }
 
 Task<> Caches::followAll(std::vector<NodePtr> nodes) {
@@ -111,38 +105,38 @@ Task<> Caches::followAll(std::vector<NodePtr> nodes) {
 
 void Caches::follow(const NodePtr& node) {
     if (!follows(*node)) return;
-    node->followAgain = true;
-    if (node->following) return;
-    node->following = std::make_shared<Event>();
+    kernel(node).followAgain = true;
+    if (kernel(node).following) return;
+    kernel(node).following = std::make_shared<Event>();
     mount_.start(dropOldPages(node));
 }
 
 Task<> Caches::dropOldPages(NodePtr node) {
-    const std::shared_ptr<Event> round = node->following;
+    const std::shared_ptr<Event> round = kernel(node).following;
     const auto listed = followed_.insert(followed_.end(), node);
-    node->followAgain = false;
+    kernel(node).followAgain = false;
     const u64 changed = node->changed;
-    const auto heard = co_await mount_.refreshNow(node);
-    if (heard && node->changed != changed) node->followAgain = true; // the answer was ignored
+    const auto heard = co_await mount_.vfs.attributes.refreshNow(node);
+    if (heard && node->changed != changed) kernel(node).followAgain = true; // the answer was ignored
     // Dropping pages makes the kernel ignore a new size that a read() is just asking for. If the file is only read, that is left
     // out while the size keeps changing, and if the kernel asks by itself: then it drops the pages, too.
-    const bool yields = node->editors == 0 && node->resized;
-    if (yields && node->sizeToldAt == 0) {
+    const bool yields = kernel(node).editors == 0 && kernel(node).resized;
+    if (yields && kernel(node).sizeToldAt == 0) {
         Sleep quiet(mount_.clock, kBetweenFollows);
         co_await quiet;
     }
-    if (!yields || (node->sizeToldAt == 0 && !node->followAgain)) (void)co_await showAnew(node, node->attributes);
-    node->following.reset();
+    if (!yields || (kernel(node).sizeToldAt == 0 && !kernel(node).followAgain)) (void)co_await showAnew(node, node->attributes);
+    kernel(node).following.reset();
     round->set();
     Sleep nap(mount_.clock, kBetweenFollows);
     co_await nap;
     followed_.erase(listed);
-    if (node->followAgain) follow(node);
+    if (kernel(node).followAgain) follow(node);
     co_return Ok{};
 }
 
 Task<> Caches::writeBack(NodePtr node) {
-    if (node->editors == 0 || !offThread) co_return Ok{};
+    if (kernel(node).editors == 0 || !offThread) co_return Ok{};
     for (bool written = false; !written;) { // without a limit, because the pages must not be lost
         const auto dropped = co_await mount_.dropPages(node->ino);
         written = dropped.has_value();
@@ -151,9 +145,9 @@ Task<> Caches::writeBack(NodePtr node) {
 }
 
 Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
-    if (node->editors == 0 || !offThread) co_return false;
+    if (kernel(node).editors == 0 || !offThread) co_return false;
     for (const auto& [_, handle] : mount_.openFiles.all())
-        if (handle->node == node && handle->edits()) processes.insert(handle->opener);
+        if (handle->node() == node && handle->edits()) processes.insert(handle->opener());
     bool mapped = false;
     const Job job = [&processes, &mapped, ino = node->ino](const Session&) {
         const auto may_have_mapped = [ino](pid_t pid) {
@@ -184,8 +178,8 @@ Task<> Caches::removeIfStale(NodePtr node, Name name) {
 // The round that is running may have asked the shard before the last notice came.
 Task<> Caches::awaitFollowed(NodePtr node, u64 until) {
     for (int rounds = 0; rounds < 2 && mount_.clock.now().value < until; rounds++) {
-        if (!node->following && node->followAgain) follow(node);
-        const std::shared_ptr<Event> round = node->following;
+        if (!kernel(node).following && kernel(node).followAgain) follow(node);
+        const std::shared_ptr<Event> round = kernel(node).following;
         if (!round) break;
         auto waiting = round->wait(mount_.clock, until - std::min(until, mount_.clock.now().value));
         (void)co_await waiting;
@@ -212,38 +206,22 @@ Task<> Caches::catchUp(NodePtr locked) {
     co_return Ok{};
 }
 
-void Caches::drop(Node& node, bool has_no_xattrs) {
-    node.heardAt = 0;
-    if (!has_no_xattrs) node.bareUntil = 0;
-    if (!has_no_xattrs || node.acls.any()) node.acls.until = 0;
-    if (mount_.clock.now().value < node.cachedUntil) forgetAttributes(node);
+void Caches::changed(Node& node) {
+    if (mount_.clock.now().value < kernel(node).cachedUntil) forgetAttributes(node);
     if (follows(node) && !node.locks) follow(mount_.nodes.of(node.ino)); // a lock drops old pages by itself
 }
 
-void Caches::changed(const shard::Notice& notice) {
-    lastNotice_[notice.inode.shard()] = mount_.nodes.tick();
-    if (notice.kind != shard::NoticeKind::kName) {
-        mount_.client.metadata.doubtPolicyOf(notice.inode);
-        if (const NodePtr node = mount_.nodes.find(notice.inode)) drop(*node, notice.kind == shard::NoticeKind::kBareInode);
-        return;
-    }
-    const NodePtr known = mount_.nodes.hinted(notice.inode, notice.name);
-    if (mount_.options.negative_timeout > 0 || (known && known->id != notice.target)) expire({notice.inode, notice.name});
+void Caches::changed(const Name& name, InodeId target) {
+    const NodePtr known = mount_.nodes.hinted(name.dir, name.name);
+    if (mount_.options.negative_timeout > 0 || (known && known->id != target)) expire(name);
 }
 
 void Caches::missed(ShardId shard) {
-    lastNotice_[shard] = mount_.nodes.tick();
     const u64 now = mount_.clock.now().value;
     for (const NodePtr& node : mount_.nodes.all()) {
-        if (node->id.shard() == shard) drop(*node, false);
         for (const Node::Used& used : node->used)
             if (used.name.dir.shard() == shard && now < used.until) expire(used.name);
     }
-}
-
-u64 Caches::lastNotice(ShardId shard) const {
-    const auto found = lastNotice_.find(shard);
-    return found == lastNotice_.end() ? 0 : found->second;
 }
 
 void Caches::expire(const Name& name) {

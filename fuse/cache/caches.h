@@ -7,7 +7,7 @@
 #include <functional>
 #include <list>
 #include <set>
-#include "fuse/nodes.h"
+#include "fuse/cache/kernel_node.h"
 
 namespace skua::fuse {
 
@@ -20,8 +20,6 @@ public:
 
     explicit Caches(Mount& mount) : mount_(mount) {}
 
-    // How long attributes stay good after the shard has told them.
-    u64 attributesLast(InodeId inode) const;
     // Seconds, for a reply to the kernel.
     double attributeTimeout(Node& node);
     double nameTimeout(const Node& node) const;
@@ -50,10 +48,10 @@ public:
     // True: one of them may have mapped it.
     Task<bool> writeBackIfMapped(NodePtr node, std::set<pid_t> processes);
 
-    void changed(const shard::Notice& notice);
+    // Another client has changed the node or the name, or perhaps any name in the shard.
+    void changed(Node& node);
+    void changed(const Name& name, InodeId target);
     void missed(ShardId shard);
-    // Nodes::tick() of the last notice from this shard.
-    u64 lastNotice(ShardId shard) const;
 
     // Makes the kernel look these names up again. Null: this kernel cannot do that safely.
     std::function<Task<>(const KernelNames&)> expireNames;
@@ -62,7 +60,6 @@ public:
     std::function<Task<>(const Job&)> offThread;
 
 private:
-    void drop(Node& node, bool has_no_xattrs);
     void expire(const Name& name);
     Task<> tellKernel();
     Task<> dropOldPages(NodePtr node);
@@ -71,7 +68,6 @@ private:
     Task<> removeIfStale(NodePtr node, Name name);
 
     Mount& mount_;
-    std::map<ShardId, u64> lastNotice_;
     KernelNames toExpire_;
     bool telling_ = false;
     u64 roundsBegun_ = 0, roundsTold_ = 0; // of tellKernel()

@@ -15,7 +15,7 @@ DirectoryChecks::DirectoryChecks(Mount& mount) : mount_(mount), repeats_(mount.c
 // The shard would have told this mount of any change since then, and has told it of none.
 bool DirectoryChecks::quietSince(ShardId shard, u64 time) {
     LastNotice& last = notices_[shard];
-    if (const u64 tick = mount_.caches.lastNotice(shard); tick != last.tick) last = {tick, mount_.clock.now().value};
+    if (const u64 tick = mount_.vfs.attributes.lastNotice(shard); tick != last.tick) last = {tick, mount_.clock.now().value};
     return time > last.seenAt + kNoticesGather && mount_.client.metadata.watches().alive(shard);
 }
 
@@ -28,7 +28,7 @@ bool DirectoryChecks::reachedByName(const Node& dir) {
 Task<> DirectoryChecks::confirmName(NodePtr dir, bool& moved) {
     const u64 asked = mount_.clock.now().value;
     const auto named = co_await mount_.client.metadata.checkNamed(dir->dir, dir->name, dir->id);
-    dir->confirmedAt = named ? asked : 0;
+    kernel(dir).confirmedAt = named ? asked : 0;
     if (named.code() == Code::Stale) moved = true;
     co_return Ok{};
 }
@@ -37,21 +37,21 @@ Task<> DirectoryChecks::confirmName(NodePtr dir, bool& moved) {
 Task<DirectoryChecks::State> DirectoryChecks::stateOf(NodePtr dir) {
     if (dir->id == kRoot || mount_.client.metadata.leases().holds(dir->id)) co_return State::kInPlace;
     const bool by_name = reachedByName(*dir);
-    const bool quiet = quietSince(dir->id.shard(), dir->confirmedAt);
-    if ((!by_name || quietSince(dir->dir.shard(), dir->confirmedAt)) && quiet) co_return State::kInPlace;
+    const bool quiet = quietSince(dir->id.shard(), kernel(dir).confirmedAt);
+    if ((!by_name || quietSince(dir->dir.shard(), kernel(dir).confirmedAt)) && quiet) co_return State::kInPlace;
     const u64 now = mount_.clock.now().value;
     bool moved = false;
     if (by_name) {
         TaskGroup checks;
         for (const NodePtr& one : mount_.nodes.upFrom(dir->id))
-            if (reachedByName(*one) && (one == dir || now > one->confirmedAt + kAboveEvery))
+            if (reachedByName(*one) && (one == dir || now > kernel(one).confirmedAt + kAboveEvery))
                 checks.spawn(confirmName(one, moved));
         (void)co_await checks.all();
         if (!moved) co_return State::kInPlace;
     }
     const auto is = co_await mount_.client.metadata.getAttr(dir->id);
     const bool removed = is ? is->nlink == 0 : is.code() == Code::NotFound;
-    dir->confirmedAt = is && !removed && !moved ? now : 0;
+    kernel(dir).confirmedAt = is && !removed && !moved ? now : 0;
     co_return removed ? State::kRemoved : moved ? State::kMoved : State::kInPlace;
 }
 
@@ -71,7 +71,7 @@ Task<Result<>> DirectoryChecks::before(NodePtr dir, pid_t caller, std::string na
 
 Task<Error> DirectoryChecks::explain(NodePtr dir, pid_t caller, std::string name, Error error) {
     if (error.code != Code::NotFound) co_return error;
-    dir->confirmedAt = 0;
+    kernel(dir).confirmedAt = 0;
     const State state = co_await stateOf(dir);
     if (state != State::kRemoved) co_return error;
     const auto again = co_await before(dir, caller, std::move(name));

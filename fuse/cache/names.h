@@ -9,7 +9,7 @@
 
 #include <sys/types.h>
 #include <map>
-#include "fuse/nodes.h"
+#include "fuse/cache/kernel_node.h"
 
 namespace skua::fuse {
 
@@ -28,14 +28,19 @@ private:
     std::map<std::pair<pid_t, std::string>, u64> until_;
 };
 
-// For a change by path. Stale: the kernel must look again.
-Task<Result<>> checkNames(Mount& mount, NodePtr node, pid_t caller);
-// The same for link(). Before the kernel repeats it, it looks up the new name and finds nothing, which ends other repeats.
-Task<Result<>> checkNamesToLink(Mount& mount, NodePtr node, pid_t caller, std::string new_name);
-// For changes that look alike by path and by descriptor (chmod and fchmod), of which the kernel repeats only the former: a
-// process that has the file open means that file.
-Task<Result<>> checkNamesUnlessOpen(Mount& mount, NodePtr node, pid_t caller);
-// The file as it is now, for an open().
-Task<Result<shard::Open::Reply>> openByName(Mount& mount, NodePtr node, pid_t caller);
+// A call whose node the kernel has found.
+class KernelCall : public vfs::Call {
+public:
+    KernelCall(Mount& mount, vfs::Caller caller) : Call(caller), mount(mount) {}
+    bool cachesNames() const override { return true; }
+    bool repeated(const std::string& target) override { return repeatsOf(target).take(pid(), target); }
+    void refusedAsStale(std::string target) override { repeatsOf(target).refused(pid(), target); }
+    bool hasOpen(const Node& node) const override;
+
+    Mount& mount;
+
+private:
+    Repeats& repeatsOf(const std::string& target);
+};
 
 } // namespace skua::fuse

@@ -10,7 +10,7 @@
 
 #include <map>
 #include <set>
-#include "fuse/nodes.h"
+#include "fuse/cache/kernel_node.h"
 
 namespace skua::fuse {
 
@@ -27,6 +27,8 @@ public:
     // Before the lock is released or becomes a shared one. The caller commits the locked file afterwards.
     Task<> prepare(NodePtr node, LockKind kind, Writers writers);
     Task<> leaseEnds(InodeId inode);
+    // Lets the RELEASE requests arrive that the kernel has queued for files with these locks (client/vfs/locks/closed_holders.h).
+    Task<bool> stillClosing(std::shared_ptr<vfs::LocksOfFile> locks);
 
 private:
     struct Deferred {

@@ -36,15 +36,16 @@ abi::StatxOut statxOf(const struct stat& st, const timespec& birth, double timeo
     return out;
 }
 
+vfs::Caller callerOf(const fuse_ctx& context) { return {context.uid, context.gid, context.pid, context.umask & 0777}; }
+
 } // namespace
 
-Request::Request(Mount& mount, fuse_req_t req) : state_(std::make_shared<InFlight>()) {
-    const fuse_ctx* context = fuse_req_ctx(req);
-    caller_ = {context->uid, context->gid, context->pid, context->umask & 0777};
+Request::Request(Mount& mount, fuse_req_t req)
+    : KernelCall(mount, callerOf(*fuse_req_ctx(req))), state_(std::make_shared<InFlight>()) {
     asked_ = Queue::asked();
     state_->mount = &mount;
     state_->req = req;
-    state_->pid = caller_.pid;
+    state_->pid = pid();
     struct Told {
         // With libfuse's locks held: it is looked at later.
         static void interrupted(fuse_req_t, void* about) {
@@ -80,6 +81,9 @@ bool Request::fail(const Error& error) {
 bool Request::entry(const fuse_entry_param& e) {
     fuse_req_t req = take();
     return req && fuse_reply_entry(req, &e) == 0;
+}
+void Request::entry(const NodePtr& node) {
+    if (!entry(mount.entryOf(*node))) mount.nodes.forget(node->ino, 1);
 }
 bool Request::create(const fuse_entry_param& e, const fuse_file_info& fi) {
     fuse_req_t req = take();

@@ -10,25 +10,19 @@
 #include <string_view>
 #include <vector>
 #include "core/async/buffer.h"
+#include "fuse/cache/names.h"
 #include "fuse/kernel/session.h"
 
 namespace skua::fuse {
 
 class Mount;
 
-struct Caller {
-    uid_t uid = 0;
-    gid_t gid = 0;
-    pid_t pid = 0; // of the thread
-    u32 umask = 0; // in requests that make an inode
-};
-
-class Request {
+class Request final : public KernelCall {
 public:
     Request(Mount& mount, fuse_req_t req);
     Request(Request&&) noexcept = default;
     Request& operator=(Request&&) = delete;
-    ~Request();
+    ~Request() override;
 
     bool fail(int errnum);
     bool fail(const Error& error);
@@ -50,13 +44,12 @@ public:
     fuse_req_t raw() const;
     bool answered() const { return !state_->req; } // its bytes are gone
     // The caller has got a signal, of whatever kind; only requests that may wait for long on purpose look.
-    bool interrupted() const { return state_->interrupted; }
-    pid_t pid() const { return caller_.pid; }
-    uid_t uid() const { return caller_.uid; }
-    gid_t gid() const { return caller_.gid; }
-    const Caller& caller() const { return caller_; }
-    // It takes away setuid and setgid (privileges.h).
-    bool takesPrivileges() const { return asked_.takes_privileges; }
+    bool interrupted() const override { return state_->interrupted; }
+    bool gone() const override { return answered(); }
+    // The kernel (FUSE_HANDLE_KILLPRIV_V2, Linux 5.12) marks such requests. An older kernel changes the mode itself.
+    bool takesPrivileges() const override { return asked_.takes_privileges; }
+    // Answers with a node that counts one lookup, and takes that back if the caller has gone.
+    void entry(const NodePtr& node);
 
     // What is known of it until it is answered; the watch over interrupted ones looks at it.
     struct InFlight : std::enable_shared_from_this<InFlight> {
@@ -69,7 +62,6 @@ public:
 private:
     fuse_req_t take(); // null: it was answered already
     std::shared_ptr<InFlight> state_;
-    Caller caller_;
     Queue::Asked asked_;
 };
 

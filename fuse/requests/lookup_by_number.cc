@@ -22,7 +22,7 @@ Task<Result<Attributes>> find(Mount& mount, NodePtr node, bool parent) {
 
 Task<> lookup(Mount& mount, Request request, NodePtr node, bool parent) {
     const u64 before = mount.nodes.tick();
-    if (!node->pending || parent) {
+    if (!node->pending() || parent) {
         auto found = co_await find(mount, node, parent);
         if (!found) {
             request.fail(found.error());
@@ -32,10 +32,10 @@ Task<> lookup(Mount& mount, Request request, NodePtr node, bool parent) {
         const NodePtr from = node;
         node = mount.nodes.of(Nodes::inoOf(found->inode));
         mount.nodes.release(from);
-        if (!node->pending && node->changed < before) mount.heardNow(node, *found);
+        if (!node->pending() && node->changed < before) mount.vfs.attributes.heardNow(node, *found);
     }
     node->lookups++;
-    if (!request.entry(mount.entryOf(*node))) mount.untake(node);
+    request.entry(node);
     co_return Ok{};
 }
 

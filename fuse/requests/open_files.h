@@ -24,7 +24,7 @@ public:
         OpenFiles& files_;
         const u64 number_;
     };
-    // By FileHandle::number. The pointers are valid until the next await.
+    // By File::number(). The pointers are valid until the next await.
     const std::map<u64, FileHandle*>& all() const { return handles_; }
     const FileHandle* find(u64 number) const {
         const auto found = handles_.find(number);

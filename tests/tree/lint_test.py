@@ -3,7 +3,7 @@
 import os, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-import references
+import lint, references
 from harness import ROOT, main, promise
 
 
@@ -28,6 +28,17 @@ def references_that_lead_nowhere_are_found():
     assert complaints(references.in_source, '// as docs/consistency.md,\n// "Time" says') == []
     assert complaints(references.in_source, "// see metadata.md") == ["metadata.md does not exist"]
     assert complaints(references.in_source, '// docs/consistency.md, "Tea"') == ['docs/consistency.md has no heading "Tea"']
+
+
+@promise
+def wrong_layers_wire_types_and_dangerous_defaults_are_found():
+    def found(check, *args):
+        said = []
+        check(*args, lambda _, why: said.append(why))
+        return len(said)
+    assert found(lint.check_client_layers, "client/data/a.cc", '#include "client/vfs/vfs.h"\n#include "client/map/cluster.h"') == 1
+    assert found(lint.check_wire_types, "fuse/a.cc", "shard::SetAttr set; cdc::MakeDir make;") == 2
+    assert found(lint.check_default_arguments, "Task<> f(InodeId a = {}, Remover b = {});") == 1
 
 
 main()

@@ -1,6 +1,7 @@
 // Writers whose disks are drained, declared dead or removed before they commit.
 #include "client/data/edit.h"
-#include "fuse/mount.h"
+#include "client/vfs/commit/leaving.h"
+#include "client/vfs/vfs.h"
 #include "tests/unit/support/client_world.h"
 
 namespace skua::test {
@@ -41,14 +42,14 @@ public:
         };
     }
     // `direct`: the mount does not keep what it has sent.
-    fuse::NodePtr written(const std::string& data, bool direct) {
-        const fuse::NodePtr node = *run(mount.makeOurs(mount.nodes.of(1), "f", 0644, {}, false));
+    vfs::NodePtr written(const std::string& data, bool direct) {
+        const vfs::NodePtr node = *run(mount.names.makeOurs(mount.nodes.of(1), "f", 0644, {}, false));
         node->handles++;
         node->direct += direct;
         for (u64 at = 0; at < data.size(); at += kMib) {
             const std::span<const u8> some(reinterpret_cast<const u8*>(data.data() + at), kMib);
             EXPECT_TRUE(node->content->write(at, some, false, mount.now()));
-            (void)run(mount.pour(node));
+            (void)run(mount.commits.pour(node));
             pass(10 * kMillisecond);
         }
         EXPECT_EQ(node->content->overlay().anySent(), direct);
@@ -61,21 +62,22 @@ public:
         return run(client.metadata.caller().query(groupOf(kRoot.shard()), count))->blocks;
     }
 
-    fuse::Mount mount{clock, client, {}};
+    vfs::Front front;
+    vfs::Vfs mount{client, front, {}};
 };
 
 TEST(LostDisks, AnOpenFileLeavesDisksThatAreDrained) {
     Replacing w;
     w.mount.startBackground();
     const std::string data = World::bytes(34 * kMib);
-    const fuse::NodePtr node = w.written(data, true);
+    const vfs::NodePtr node = w.written(data, true);
     EXPECT_EQ(w.uncommittedOn(1), 2u);
     w.replaceThree(DiskState::kDraining);
     w.publishMap();
     w.pass(30 * kSecond);
     for (u32 disk = 1; disk <= 3; disk++) EXPECT_EQ(w.uncommittedOn(disk), 0u);
     w.set(1, 3, DiskState::kRemoved);
-    ASSERT_TRUE(w.run(w.mount.publish(node)));
+    ASSERT_TRUE(w.run(w.mount.commits.publish(node)));
     EXPECT_TRUE(*w.get("/f") == data);
 }
 
@@ -83,13 +85,13 @@ TEST(LostDisks, AnOpenFileSurvivesDisksThatDieOneAfterTheOther) {
     Replacing w;
     w.mount.startBackground();
     const std::string data = World::bytes(34 * kMib);
-    const fuse::NodePtr node = w.written(data, true);
+    const vfs::NodePtr node = w.written(data, true);
     w.set(7, 12, DiskState::kUp);
     for (const u32 first : {1u, 3u, 5u}) {
         w.set(first, first + 1, DiskState::kDead);
         w.pass(30 * kSecond);
     }
-    ASSERT_TRUE(w.run(w.mount.publish(node)));
+    ASSERT_TRUE(w.run(w.mount.commits.publish(node)));
     EXPECT_TRUE(*w.get("/f") == data);
 }
 
@@ -97,9 +99,9 @@ TEST(LostDisks, BytesThatAreStillInMemoryAreWrittenAgain) {
     for (const DiskState state : {DiskState::kDead, DiskState::kRemoved}) {
         Replacing w;
         const std::string data = World::bytes(3 * kMib);
-        const fuse::NodePtr node = w.written(data, false);
+        const vfs::NodePtr node = w.written(data, false);
         w.replaceThreeBefore("CommitFile", state);
-        ASSERT_TRUE(w.run(w.mount.publish(node)));
+        ASSERT_TRUE(w.run(w.mount.commits.publish(node)));
         const auto back = w.get("/f");
         EXPECT_TRUE(back && *back == data);
     }
@@ -127,9 +129,9 @@ TEST(LostDisks, AWriterWhoseBytesAreLostFailsAndCommitsNothing) {
         EXPECT_EQ(put.get("/f").code(), Code::NotFound);
 
         Replacing w;
-        const fuse::NodePtr node = w.written(World::bytes(34 * kMib), true);
+        const vfs::NodePtr node = w.written(World::bytes(34 * kMib), true);
         w.replaceThreeBefore("CommitFile", state);
-        EXPECT_EQ(w.run(w.mount.publish(node)).code(), Code::Io);
+        EXPECT_EQ(w.run(w.mount.commits.publish(node)).code(), Code::Io);
         EXPECT_EQ(w.get("/f").code(), Code::NotFound);
     }
 }

@@ -1,8 +1,9 @@
 // What a mount tells the servers of reads, and what a crash leaves of a rename with a whiteout: its Mount over the client's
 // made-up world, without a kernel.
 #include <sys/mount.h>
-#include "fuse/mount.h"
-#include "fuse/whiteout.h"
+#include "client/vfs/commit/leaving.h"
+#include "client/vfs/vfs.h"
+#include "client/vfs/whiteout.h"
 #include "tests/unit/support/client_world.h"
 
 namespace skua::test {
@@ -13,18 +14,19 @@ public:
     ~Mounted() { (void)run(mount.finish(std::make_shared<Event>())); }
 
     // As the kernel knows it after a lookup.
-    fuse::NodePtr file(const std::string& name, const std::string& bytes) {
+    vfs::NodePtr file(const std::string& name, const std::string& bytes) {
         const Attributes there = *put("/" + name, bytes);
         return mount.nodes.looked(there.inode, there, kRoot, name);
     }
     std::vector<shard::DirEntry> listed() { return run(client.metadata.readDir(kRoot, 2, 100, true))->entries; }
 
-    fuse::Mount mount{clock, client, {}};
+    vfs::Front front;
+    vfs::Vfs mount{client, front, {}};
 };
 
 TEST(AccessTimes, ManyReadsAreOneRequest) {
     Mounted w;
-    const fuse::NodePtr node = w.file("f", "text");
+    const vfs::NodePtr node = w.file("f", "text");
     const u64 before = w.transport.asked["SetAttr"];
     for (int i = 0; i < 1000; i++) w.mount.accessTimes.read(node);
     const Wall read = w.mount.accessTimes.of(*node);
@@ -47,7 +49,7 @@ TEST(AccessTimes, ManyReadsAreOneRequest) {
 
 TEST(AccessTimes, AMountThatBecameReadOnlySendsNothing) {
     Mounted w;
-    const fuse::NodePtr node = w.file("f", "text");
+    const vfs::NodePtr node = w.file("f", "text");
     const u64 before = w.transport.asked["SetAttr"];
     w.mount.accessTimes.read(node);
     w.mount.accessTimes.flags = [] { return static_cast<unsigned long>(MS_RDONLY); };
@@ -58,9 +60,9 @@ TEST(AccessTimes, AMountThatBecameReadOnlySendsNothing) {
 
 TEST(Whiteout, ACrashLosesNoNameAndWhatItLeavesIsHiddenAndGoes) {
     Mounted w;
-    const fuse::NodePtr node = w.file("old", "text");
+    const vfs::NodePtr node = w.file("old", "text");
     auto prepare = [&](std::string& from) {
-        fuse::Whiteout whiteout(w.mount, w.mount.nodes.of(1), "old");
+        vfs::Whiteout whiteout(w.mount, w.mount.nodes.of(1), "old");
         unsigned flags = 0;
         EXPECT_TRUE(w.run(whiteout.prepare(w.mount.nodes.of(1), "new", from, flags)));
         return whiteout;
@@ -70,14 +72,14 @@ TEST(Whiteout, ACrashLosesNoNameAndWhatItLeavesIsHiddenAndGoes) {
     // The driver ends here: the file has its name, and nobody sees the others.
     EXPECT_EQ(*w.get("/old"), "text");
     for (const shard::DirEntry& entry : w.listed()) {
-        EXPECT_EQ(fuse::Whiteout::hidden(entry), entry.name != "old") << entry.name;
+        EXPECT_EQ(vfs::Whiteout::hidden(entry), entry.name != "old") << entry.name;
         const u64 made = entry.attributes->ctime.value;
-        EXPECT_FALSE(fuse::Whiteout::left(entry, Wall{made + 50 * kSecond})) << "somebody may be at work";
-        EXPECT_EQ(fuse::Whiteout::left(entry, Wall{made + 70 * kSecond}), entry.name != "old");
+        EXPECT_FALSE(vfs::Whiteout::left(entry, Wall{made + 50 * kSecond})) << "somebody may be at work";
+        EXPECT_EQ(vfs::Whiteout::left(entry, Wall{made + 70 * kSecond}), entry.name != "old");
     }
     EXPECT_EQ(w.listed().size(), 3u);
     // The same again finds them, and ends well.
-    fuse::Whiteout again = prepare(from);
+    vfs::Whiteout again = prepare(from);
     EXPECT_TRUE(w.run(w.client.metadata.rename(kRoot, from, kRoot, "new", {})));
     EXPECT_EQ(*w.get("/old"), "text") << "both names, as with any rename between directories";
     EXPECT_EQ(*w.get("/new"), "text");
@@ -90,7 +92,7 @@ TEST(Whiteout, ACrashLosesNoNameAndWhatItLeavesIsHiddenAndGoes) {
     for (const char* name : {".skua-moving-", ".skua-moving-0000000000000001", ".skua-whiteout-"}) {
         mine.name = name;
         mine.attributes = node->attributes;
-        EXPECT_FALSE(fuse::Whiteout::hidden(mine)) << name;
+        EXPECT_FALSE(vfs::Whiteout::hidden(mine)) << name;
     }
 }
 

@@ -1,7 +1,8 @@
 // What a mount does with files, without a kernel: its Mount over the client's made-up world.
-#include "fuse/mount.h"
 #include <filesystem>
 #include <fstream>
+#include "client/vfs/commit/leaving.h"
+#include "client/vfs/vfs.h"
 #include "fuse/waiting.h"
 #include "tests/unit/support/client_world.h"
 
@@ -16,32 +17,33 @@ public:
     ~MountWorld() { (void)run(mount.finish(std::make_shared<Event>())); }
 
     // As open(O_CREAT | O_WRONLY) does.
-    fuse::NodePtr create(const std::string& name, InodeId dir = kRoot) {
-        auto made = run(mount.makeOurs(mount.nodes.of(fuse::Nodes::inoOf(dir)), name, 0644, {}, false));
+    vfs::NodePtr create(const std::string& name, InodeId dir = kRoot) {
+        auto made = run(mount.names.makeOurs(mount.nodes.of(vfs::Nodes::inoOf(dir)), name, 0644, {}, false));
         CHECK(made.has_value());
         (*made)->handles++;
         return *made;
     }
-    void write(const fuse::NodePtr& node, const std::string& bytes) {
+    void write(const vfs::NodePtr& node, const std::string& bytes) {
         const std::span<const u8> all(reinterpret_cast<const u8*>(bytes.data()), bytes.size());
         EXPECT_TRUE(node->content->write(node->content->size(), all, false, mount.now()));
-        (void)run(mount.pour(node));
+        (void)run(mount.commits.pour(node));
     }
     // As close() does.
-    Result<> close(const fuse::NodePtr& node) {
-        auto done = run(mount.publish(node));
-        node->told = !done;
-        (void)run(mount.closed(node, true));
+    Result<> close(const vfs::NodePtr& node) {
+        auto done = run(mount.commits.publish(node));
+        node->errors.told = !done;
+        (void)run(mount.commits.closed(node, true));
         return done;
     }
     u64 garbage() { return run(client.metadata.usage())->garbage_blocks; }
 
-    fuse::Mount mount{clock, client, {}};
+    vfs::Front front;
+    vfs::Vfs mount{client, front, {}};
 };
 
 TEST(Mount, ACommittedFileKeepsNoReservationAlive) {
     MountWorld w;
-    const fuse::NodePtr node = w.create("f");
+    const vfs::NodePtr node = w.create("f");
     w.write(node, World::bytes(2 * kMib));
     w.pass(20 * kMinute);
     EXPECT_EQ(w.transport.asked["KeepReservation"], 1u) << "it needs its ids yet";
@@ -54,7 +56,7 @@ TEST(Mount, ACommittedFileKeepsNoReservationAlive) {
 TEST(Mount, WhatWasStoredInVainIsGivenBackWithTheCommit) {
     MountWorld w;
     // Somebody else makes the name meanwhile: the bytes are laid over that file, and stored anew.
-    const fuse::NodePtr taken = w.create("taken");
+    const vfs::NodePtr taken = w.create("taken");
     w.write(taken, World::bytes(5 * kMib));
     ASSERT_TRUE(w.put("/taken", "theirs"));
     ASSERT_TRUE(w.close(taken));
@@ -62,7 +64,7 @@ TEST(Mount, WhatWasStoredInVainIsGivenBackWithTheCommit) {
     w.pass(kSecond);
     EXPECT_EQ(w.garbage(), 6u) << "a span of 4 + 2";
     // What was sent already is changed.
-    const fuse::NodePtr changed = w.create("changed");
+    const vfs::NodePtr changed = w.create("changed");
     std::string bytes = World::bytes(20 * kMib);
     w.write(changed, bytes);
     w.pass(kSecond);
@@ -74,7 +76,7 @@ TEST(Mount, WhatWasStoredInVainIsGivenBackWithTheCommit) {
     EXPECT_EQ(w.garbage(), 12u);
     // Nothing was in vain: nobody is asked.
     const u64 asked = w.transport.asked["AbandonBlocks"];
-    const fuse::NodePtr plain = w.create("plain");
+    const vfs::NodePtr plain = w.create("plain");
     w.write(plain, bytes);
     ASSERT_TRUE(w.close(plain));
     w.pass(kSecond);
@@ -88,7 +90,7 @@ TEST(Mount, AFileIsWholeThoughItsWriterWasAwayForHours) {
             for (const u64 more : {20u}) {       // MiB that are written afterwards
                 SCOPED_TRACE(std::to_string(lets_go) + std::to_string(notices) + " " + std::to_string(more));
                 MountWorld w;
-                std::vector<fuse::NodePtr> nodes;
+                std::vector<vfs::NodePtr> nodes;
                 for (const std::string name : {"a", "b"}) {
                     nodes.push_back(w.create(name));
                     nodes.back()->direct += lets_go;
@@ -115,7 +117,7 @@ TEST(Mount, AFileIsWholeThoughItsWriterWasAwayForHours) {
 TEST(Mount, HolesCostNothing) {
     MountWorld w;
     for (const u64 size : {u64{200} << 40, kMaxFileSize}) {
-        const fuse::NodePtr node = w.create("f" + std::to_string(size));
+        const vfs::NodePtr node = w.create("f" + std::to_string(size));
         const std::string data = World::bytes(3 * kMib);
         w.write(node, data);
         const std::span<const u8> one(reinterpret_cast<const u8*>("1"), 1);
@@ -130,7 +132,7 @@ TEST(Mount, HolesCostNothing) {
             EXPECT_EQ((*w.run(node->content->read(50ull << 40, 1)))[0].view(), "1");
         };
         check();
-        ASSERT_TRUE(w.run(w.mount.publish(node)));
+        ASSERT_TRUE(w.run(w.mount.commits.publish(node)));
         check();
         // An edit that is not committed yet leaves the holes that are there.
         EXPECT_TRUE(node->content->write(0, one, false, w.mount.now()));
@@ -144,27 +146,27 @@ TEST(Mount, HolesCostNothing) {
 
 TEST(Mount, WhoAsksForTheMountPointWaitsLessThanASecondForServers) {
     MountWorld w;
-    ASSERT_TRUE(w.run(w.mount.heardSoon(w.mount.spaceAsked, fuse::Mount::learnSpace)));
-    const u64 blocks = w.mount.space.f_blocks;
+    ASSERT_TRUE(w.run(w.mount.freeSpace.learn()));
+    const u64 blocks = w.run(w.mount.freeSpace.in(kRoot))->f_blocks;
     EXPECT_GT(blocks, 0u);
-    const fuse::NodePtr root = w.mount.nodes.of(1);
-    ASSERT_TRUE(w.run(w.mount.refresh(root)));
+    const vfs::NodePtr root = w.mount.nodes.of(1);
+    ASSERT_TRUE(w.run(w.mount.attributes.refresh(root)));
     w.pass(kMinute);
     w.transport.shards_away = w.transport.registry_away = true;
     for (int i = 0; i < 3; i++) {
         const u64 before = w.clock.now().value;
-        EXPECT_TRUE(w.run(w.mount.heardSoon(w.mount.spaceAsked, fuse::Mount::learnSpace)));
-        EXPECT_TRUE(w.run(w.mount.refresh(root)));
+        EXPECT_TRUE(w.run(w.mount.freeSpace.learn()));
+        EXPECT_TRUE(w.run(w.mount.attributes.refresh(root)));
         EXPECT_LE(w.clock.now().value - before, i == 0 ? 1500 * kMillisecond : 0) << "both, the first time";
     }
-    EXPECT_EQ(w.mount.space.f_blocks, blocks);
+    EXPECT_EQ(w.run(w.mount.freeSpace.in(kRoot))->f_blocks, blocks);
 }
 
 // Nobody writes for days: what was sent is sent anew in time, before disks forget it.
 TEST(Mount, AFileThatStaysOpenAfterwardsNeedsNothingThatWasSentBefore) {
     MountWorld w;
     w.mount.startBackground();
-    const fuse::NodePtr node = w.create("f");
+    const vfs::NodePtr node = w.create("f");
     node->direct++;
     const std::string bytes = World::bytes(50 * kMib);
     w.write(node, bytes);
@@ -189,15 +191,15 @@ TEST(Mount, AFileThatStaysOpenAfterwardsNeedsNothingThatWasSentBefore) {
 // What was appended is in the file once, whether the commit that nobody heard of was applied or not, and what came after it too.
 TEST(Mount, WhatWasAppendedIsThereOnceThoughNobodyHeardOfItsCommit) {
     MountWorld w;
-    auto append = [&](const fuse::NodePtr& node, const std::string& bytes) {
+    auto append = [&](const vfs::NodePtr& node, const std::string& bytes) {
         const std::span<const u8> all(reinterpret_cast<const u8*>(bytes.data()), bytes.size());
         EXPECT_TRUE(node->content->write(node->content->size(), all, true, w.mount.now()));
     };
     auto open = [&](const std::string& name, const std::string& bytes) {
         const Attributes there = *w.put("/" + name, bytes);
-        const fuse::NodePtr node = w.mount.nodes.looked(there.inode, there, kRoot, name);
+        const vfs::NodePtr node = w.mount.nodes.looked(there.inode, there, kRoot, name);
         node->handles++;
-        EXPECT_TRUE(w.run(w.mount.contentOf(node).ensureBase()));
+        EXPECT_TRUE(w.run(w.mount.commits.contentOf(node).ensureBase()));
         return node;
     };
     const std::string small = "small\n", large = World::bytes(300'000), none;
@@ -219,11 +221,11 @@ TEST(Mount, WhatWasAppendedIsThereOnceThoughNobodyHeardOfItsCommit) {
                     const std::string name = "log" + std::to_string(n++);
                     SCOPED_TRACE(name + " " + c.commit + (applied ? " applied " : " lost ") + std::to_string(c.before.size()) +
                                  " " + after + theirs);
-                    const fuse::NodePtr node = c.fresh ? w.create(name) : open(name, c.before);
+                    const vfs::NodePtr node = c.fresh ? w.create(name) : open(name, c.before);
                     append(node, c.ours);
                     w.transport.unanswered = c.commit;
                     w.transport.arrives = applied;
-                    EXPECT_EQ(w.run(w.mount.publish(node)).code(), Code::OutcomeUnknown);
+                    EXPECT_EQ(w.run(w.mount.commits.publish(node)).code(), Code::OutcomeUnknown);
                     w.transport.unanswered.clear();
                     std::string expected = c.before + c.ours;
                     if (!theirs.empty() && (applied || !c.fresh)) {
@@ -246,27 +248,27 @@ TEST(Mount, WhatWasAppendedIsThereOnceThoughNobodyHeardOfItsCommit) {
 // Two commits are on their way, and the first one is applied after the second was sent.
 TEST(Mount, WhatWasAppendedIsThereOnceThoughItsCommitCameLate) {
     MountWorld w;
-    auto append = [&](const fuse::NodePtr& node, const std::string& bytes) {
+    auto append = [&](const vfs::NodePtr& node, const std::string& bytes) {
         const std::span<const u8> all(reinterpret_cast<const u8*>(bytes.data()), bytes.size());
         EXPECT_TRUE(node->content->write(node->content->size(), all, true, w.mount.now()));
     };
     for (const bool fresh : {false, true}) {
         const std::string name = fresh ? "fresh" : "there", before = fresh ? "" : "before\n";
-        fuse::NodePtr node;
+        vfs::NodePtr node;
         if (fresh) {
             node = w.create(name);
         } else {
             const Attributes there = *w.put("/" + name, before);
             node = w.mount.nodes.looked(there.inode, there, kRoot, name);
             node->handles++;
-            EXPECT_TRUE(w.run(w.mount.contentOf(node).ensureBase()));
+            EXPECT_TRUE(w.run(w.mount.commits.contentOf(node).ensureBase()));
         }
         w.transport.unanswered = fresh ? "CommitFile" : "EditContent";
         w.transport.arrives = false;
         append(node, "one\n");
-        EXPECT_EQ(w.run(w.mount.publish(node)).code(), Code::OutcomeUnknown);
+        EXPECT_EQ(w.run(w.mount.commits.publish(node)).code(), Code::OutcomeUnknown);
         append(node, "two\n");
-        EXPECT_EQ(w.run(w.mount.publish(node)).code(), Code::OutcomeUnknown);
+        EXPECT_EQ(w.run(w.mount.commits.publish(node)).code(), Code::OutcomeUnknown);
         w.transport.unanswered.clear();
         w.transport.arriveLate();
         append(node, "three\n");
@@ -293,15 +295,15 @@ TEST(Mount, AShardThatIsAwayHoldsUpNoFilesOfOthersInTheEnd) {
     }
     w.transport.away = groupOf(there.shard());
     auto done = std::make_shared<Event>();
-    w.mount.start(w.mount.commitAll(done));
+    w.mount.start(commitAll(w.mount, done));
     w.pass(4 * kSecond);
-    EXPECT_TRUE(w.mount.uncommitted().starts_with("400 files")) << w.mount.uncommitted();
+    EXPECT_TRUE(uncommitted(w.mount).starts_with("400 files")) << uncommitted(w.mount);
     for (int i = 0; i < 400; i += 4) EXPECT_TRUE(w.get("/f" + std::to_string(i))) << i;
     EXPECT_FALSE(done->isSet());
     w.transport.away = kRegistryGroup;
     w.pass(10 * kSecond);
     EXPECT_TRUE(done->isSet());
-    EXPECT_EQ(w.mount.uncommitted(), "");
+    EXPECT_EQ(uncommitted(w.mount), "");
 }
 
 TEST(Waiting, AWordThatFindsNoRoomIsNotTakenForNone) {
@@ -324,12 +326,12 @@ TEST(Mount, AFileThatIsDroppedWaitsForNoDisks) {
     std::vector<std::string> told;
     w.client.services.setWaiting([&](const std::string& missing) { told.push_back(missing); });
     for (u32 i : {2u, 4u, 7u, 8u}) w.fault(i).refuse = true;
-    const fuse::NodePtr node = w.create("f");
+    const vfs::NodePtr node = w.create("f");
     w.write(node, World::bytes(60 * kMib)); // more spans than are sent at a time
     w.pass(kMinute);
     ASSERT_EQ(told.size(), 1u) << "it waits";
-    w.mount.drop(node);
-    (void)w.run(w.mount.closed(node, true));
+    w.mount.names.drop(node);
+    (void)w.run(w.mount.commits.closed(node, true));
     w.pass(10 * kSecond);
     ASSERT_EQ(told.size(), 2u) << "still";
     EXPECT_EQ(told[1], "");

@@ -1,10 +1,10 @@
 // The bytes that were written on a mount and are not committed yet.
-#include "fuse/overlay.h"
+#include "client/vfs/commit/overlay.h"
 
 #include <gtest/gtest.h>
 #include "core/base/random.h"
 
-namespace skua::fuse {
+namespace skua::vfs {
 namespace {
 
 Result<Buffer> allocate(std::size_t size) { return Buffer::allocate(size); }
@@ -101,4 +101,4 @@ TEST(Overlay, IsWhatAStringIs) {
 }
 
 } // namespace
-} // namespace skua::fuse
+} // namespace skua::vfs

@@ -1,0 +1,136 @@
+#include "client/vfs/access_times.h"
+
+#include <fcntl.h>
+#include <sys/mount.h>
+#include <algorithm>
+#include "client/vfs/vfs.h"
+
+namespace skua::vfs {
+
+namespace {
+constexpr u64 kOld = 48 * kHour;
+constexpr u64 kGather = 5 * kSecond;
+constexpr u64 kFlagsAreGood = kSecond;
+constexpr u64 kTogether = 16;
+constexpr std::size_t kMostWaiting = 100'000; // more are left out; the next read tries again
+
+Wall mtimeOf(const Node& node) {
+    const bool dirty = node.content && node.content->dirty();
+    return dirty ? node.content->mtime().value_or(node.attributes.mtime) : node.attributes.mtime;
+}
+
+bool serversStoreIt(Vfs& vfs) { return vfs.client.metadata.spread().hasLevel(shard::kGivenTimesLevel); }
+} // namespace
+
+Wall AccessTimes::of(const Node& node) const {
+    auto it = waiting_.find(node.id.value);
+    return it == waiting_.end() ? node.attributes.atime : it->second.at;
+}
+
+bool AccessTimes::allowed(bool directory) {
+    const u64 now = vfs_.clock.now().value;
+    if (now >= flagsUntil_) {
+        flagsNow_ = flags();
+        flagsUntil_ = now + kFlagsAreGood;
+    }
+    return !(flagsNow_ & (MS_RDONLY | MS_NOATIME)) && !(directory && (flagsNow_ & MS_NODIRATIME));
+}
+
+void AccessTimes::read(const NodePtr& node, int flags) {
+    if (flags & O_NOATIME) return;
+    if (const auto it = waiting_.find(node->id.value); it != waiting_.end()) it->second.certain = true;
+    const Wall now = vfs_.now(), before = of(*node);
+    if (before.value == 0) return; // nobody has asked for its attributes yet
+    if (node->dropped() || !allowed(node->directory())) return;
+    if (!(flagsNow_ & MS_STRICTATIME) && mtimeOf(*node) < before && now.value < before.value + kOld) return;
+    if (node->pending()) { // it goes with the commit
+        node->attributes.atime = now;
+        return;
+    }
+    if (waiting_.size() >= kMostWaiting) return;
+    waiting_[node->id.value] = {now, node};
+    if (!done_.isSet()) return;
+    done_.reset();
+    (void)serversStoreIt(vfs_); // known by the time that it is sent
+    vfs_.start(sendLater());
+}
+
+void AccessTimes::openedWithPages(const NodePtr& node, int flags) {
+    if ((flags & O_ACCMODE) != O_RDONLY || (flags & O_NOATIME) || node->attributes.size == 0) return;
+    const Wall before = of(*node);
+    probablyRead(node);
+    if (of(*node) != before) vfs_.front.attributesChanged(*node);
+}
+
+void AccessTimes::probablyRead(const NodePtr& node) {
+    const auto before = waiting_.find(node->id.value);
+    const bool certain = before != waiting_.end() && before->second.certain;
+    read(node);
+    if (const auto it = waiting_.find(node->id.value); it != waiting_.end()) it->second.certain = certain;
+}
+
+void AccessTimes::closed(const NodePtr& node, int flags) {
+    const auto it = waiting_.find(node->id.value);
+    if (it == waiting_.end() || it->second.certain) return;
+    it->second.certain = true;
+    if (!(flags & O_NOATIME)) return;
+    waiting_.erase(it);
+    vfs_.front.attributesChanged(*node);
+}
+
+Task<> AccessTimes::sendLater() {
+    for (bool stopped = false; !stopped && !waiting_.empty();) {
+        auto waiting = stop_.wait(vfs_.clock, kGather);
+        stopped = co_await waiting;
+        if (serversStoreIt(vfs_)) (void)co_await sendAll();
+    }
+    done_.set();
+    co_return Ok{};
+}
+
+Task<> AccessTimes::sendAll() {
+    Semaphore turns(kTogether);
+    TaskGroup all;
+    std::vector<u64> ids;
+    for (const auto& [id, waiting] : waiting_) ids.push_back(id);
+    for (u64 id : ids) {
+        auto turn = turns.acquire();
+        co_await turn;
+        all.spawn(send(id, turns));
+    }
+    (void)co_await all.all();
+    co_return Ok{};
+}
+
+Task<> AccessTimes::send(u64 id, Semaphore& turns) {
+    auto it = waiting_.find(id);
+    const NodePtr node = it == waiting_.end() ? nullptr : it->second.node.lock();
+    std::optional<Locked> locked;
+    if (node) {
+        auto turn = node->lock.acquire(); // a program that sets it now is heard last
+        co_await turn;
+        locked.emplace(node);
+        it = waiting_.find(id);
+    }
+    // Not while it is open: closed() may take the time back.
+    const bool later = node && !stop_.isSet() && (node->handles > 0 || (node->content && node->content->dirty()));
+    if (it != waiting_.end() && !allowed(InodeId{id}.isDirectory())) {
+        waiting_.erase(it);
+        it = waiting_.end();
+    }
+    if (it != waiting_.end() && !later) {
+        shard::SetAttr set;
+        set.inode = InodeId{id};
+        set.atime = it->second.at;
+        set.by_reading = true;
+        const u64 before = node ? node->changed : 0;
+        auto now = co_await vfs_.client.metadata.setAttr(set);
+        if (now && node && node->changed == before) vfs_.attributes.heardNow(node, *now);
+        it = waiting_.find(id);
+        if (it != waiting_.end() && it->second.at == *set.atime) waiting_.erase(it);
+    }
+    turns.release();
+    co_return Ok{};
+}
+
+} // namespace skua::vfs

@@ -1,0 +1,260 @@
+#include "client/vfs/attributes.h"
+
+#include "client/vfs/name_checks.h"
+#include "client/vfs/paths/file_time.h"
+#include "client/vfs/paths/privileges.h"
+#include "client/vfs/vfs.h"
+
+namespace skua::vfs {
+
+namespace {
+
+constexpr u32 kBlockSize = 1u << 20; // programs read and write in such pieces
+
+// Of a name that is ours alone, or of a file whose attributes wait for its commit.
+void setHere(Vfs& vfs, const NodePtr& node, const shard::SetAttr& set) {
+    Attributes& a = node->attributes;
+    if (set.mode) a.mode = (a.mode & S_IFMT) | *set.mode;
+    if (set.uid) a.uid = *set.uid;
+    if (set.gid) a.gid = *set.gid;
+    if (set.atime_now) a.atime = vfs.now();
+    if (set.atime) a.atime = *set.atime;
+    std::optional<Wall> mtime = set.mtime;
+    if (set.mtime_now) mtime = vfs.now();
+    if (mtime) a.mtime = *mtime;
+    if (mtime && node->content) node->content->setMtime(*mtime);
+    a.ctime = vfs.now();
+    if (!node->exclusive) return;
+    shard::SetAttr& later = node->deferred;
+    later.inode = node->id;
+    if (set.mode) later.mode = set.mode;
+    if (set.uid) later.uid = set.uid;
+    if (set.gid) later.gid = set.gid;
+    if (set.atime || set.atime_now) later.atime = a.atime;
+    if (mtime) later.mtime = mtime;
+}
+
+u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
+    const u32 mode = node.attributes.mode, group = node.attributes.gid;
+    if (!(mode & (S_ISUID | S_ISGID))) return mode;
+    const bool member = caller.uid == 0 || caller.gid == group || vfs.front.inGroup(caller.pid, group);
+    return client::withoutPrivileges(mode, member);
+}
+
+Task<Result<>> refreshRoot(Vfs& vfs) { return vfs.attributes.refreshNow(vfs.nodes.of(1)); }
+
+shard::SetAttr requestOf(Vfs& vfs, const AttributeChange& change, const Node& node, const Caller& caller) {
+    shard::SetAttr set;
+    set.inode = node.id;
+    if (change.mode) set.mode = *change.mode & 07777;
+    set.uid = change.uid;
+    set.gid = change.gid;
+    set.atime = change.atime;
+    set.mtime = change.mtime;
+    set.atime_now = change.atime_now;
+    set.mtime_now = change.mtime_now;
+    // In the same request: the file is never another owner's with those bits.
+    const u32 less = withoutPrivileges(vfs, node, caller);
+    if ((set.uid || set.gid) && !set.mode && less != node.attributes.mode) set.mode = less & 07777;
+    return set;
+}
+
+bool anything(const AttributeChange& set) {
+    return set.mode || set.uid || set.gid || set.atime || set.mtime || set.atime_now || set.mtime_now;
+}
+
+// With the lock.
+Task<Result<>> resize(Vfs& vfs, NodePtr node, u64 size, bool commit) {
+    Content& content = vfs.commits.contentOf(node);
+    if (size > kMaxFileSize) co_return Error(Code::TooLarge, "a file has at most 2^60 bytes");
+    if (size != 0) {
+        CO_TRY_OK(co_await vfs.attributes.refresh(node));
+        CO_TRY_OK(co_await content.ensureBase());
+    }
+    if (size <= content.size()) vfs.space.release(*node, size);
+    content.truncate(size, vfs.now());
+    vfs.attributes.changedHere(node);
+    if (!commit || node->pending()) co_return Ok{};
+    auto done = co_await vfs.commits.publishLocked(node);
+    co_return done;
+}
+
+Task<Result<>> applyChange(Vfs& vfs, const Call& call, NodePtr node, AttributeChange change, u64 file) {
+    Locked locked = co_await lock(node);
+    if (!anything(change) && !change.size) {
+        // chown() to nobody, or what the kernel says before a write: the bits go. Who may not chown is about to write, and
+        // takes them away then.
+        if (call.uid() != 0 && call.uid() != node->attributes.uid) co_return Ok{};
+        auto done = co_await dropPrivileges(vfs, node, call.caller());
+        co_return done;
+    }
+    const bool chown = change.uid || change.gid;
+    if (chown) { CO_TRY_OK(co_await vfs.attributes.refresh(node)); }
+    if (change.size && call.takesPrivileges() && !chown) { CO_TRY_OK(co_await dropPrivileges(vfs, node, call.caller())); }
+    const shard::SetAttr set = requestOf(vfs, change, *node, call.caller());
+    if (change.size && !node->directory()) {
+        if (file != 0 && hasLostLock(vfs, *node, {file, call.pid(), true}))
+            co_return Error(Code::LockLost, "this program's lock was lost");
+        node->handles++; // so that its content stays
+        auto done = co_await resize(vfs, node, *change.size, file == 0);
+        if (--node->handles == 0 && node->content && !node->pending()) {
+            vfs.commits.forgetContent(node);
+            node->errors.failed = Error();
+        }
+        if (!done) co_return done;
+    }
+    if (!anything(change)) {
+        if (!change.size) co_return Ok{};
+        auto heard = co_await vfs.attributes.refresh(node);
+        co_return heard;
+    }
+    CO_TRY_OK(co_await vfs.attributes.set(node, set));
+    if (!chown) co_return Ok{};
+    auto done = co_await dropPrivileges(vfs, node, call.caller()); // somebody elsewhere may just have set them
+    co_return done;
+}
+
+} // namespace
+
+struct stat AttributeCache::statOf(const Node& node) {
+    const Attributes& a = node.attributes;
+    struct stat st{};
+    st.st_mode = a.mode;
+    st.st_nlink = a.nlink;
+    st.st_uid = a.uid;
+    st.st_gid = a.gid;
+    st.st_size = static_cast<off_t>(a.size);
+    st.st_blocks = static_cast<blkcnt_t>((a.stored + 511) / 512);
+    st.st_blksize = kBlockSize;
+    st.st_rdev = static_cast<dev_t>(a.device);
+    st.st_mtim = client::timeOf(a.mtime);
+    st.st_ino = node.ino;
+    st.st_atim = client::timeOf(vfs_.accessTimes.of(node));
+    st.st_ctim = client::timeOf(node.ctime());
+    if (node.content && node.content->dirty()) {
+        st.st_size = static_cast<off_t>(node.content->size());
+        st.st_blocks = static_cast<blkcnt_t>((node.content->stored() + 511) / 512);
+        if (node.content->mtime()) st.st_mtim = client::timeOf(*node.content->mtime());
+    }
+    st.st_blocks += static_cast<blkcnt_t>((vfs_.space.promised(node) + 511) / 512);
+    return st;
+}
+
+Task<Result<>> AttributeCache::refresh(NodePtr node) {
+    if (node->pending() || node->dropped() || fresh(*node) > 0) co_return Ok{};
+    // df and umount look at the mount point, too. What was never heard of is waited for.
+    if (node->ino == 1 && node->attributes.ctime.value != 0) {
+        auto heard = co_await heardSoon(vfs_, rootAsked_, refreshRoot);
+        co_return heard;
+    }
+    auto done = co_await refreshNow(node);
+    co_return done;
+}
+
+Task<Result<>> AttributeCache::refreshNow(NodePtr node) {
+    const u64 before = node->changed;
+    auto now = co_await vfs_.client.metadata.getAttr(node->id);
+    if (!now) co_return now.error();
+    if (node->pending() || node->changed != before) co_return Ok{}; // ours are newer
+    heardNow(node, *now);
+    co_return Ok{};
+}
+
+void AttributeCache::changedDir(InodeId dir) {
+    if (NodePtr node = vfs_.nodes.find(dir)) changed(node);
+}
+
+void AttributeCache::newIn(InodeId dir, Wall when) {
+    const NodePtr node = vfs_.nodes.find(dir);
+    if (!node) return;
+    changedHere(node);
+    Attributes& a = node->attributes;
+    a.mtime = std::max(a.mtime, when);
+    a.ctime = std::max(a.ctime, when);
+}
+
+void AttributeCache::heardNow(const NodePtr& node, const Attributes& attributes) {
+    vfs_.nodes.heard(*node, attributes);
+    node->heardAt = vfs_.clock.now().value;
+}
+
+double AttributeCache::fresh(const Node& node) {
+    if (node.heardAt == 0) return 0;
+    const double age = static_cast<double>(vfs_.clock.now().value - node.heardAt) / kSecond;
+    return std::max(0.0, static_cast<double>(last(node.id)) / kSecond - age);
+}
+
+Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
+    if (set.atime || set.atime_now) vfs_.accessTimes.forget(*node);
+    if (node->pending() || node->dropped() || (node->exclusive && node->handles > 0)) {
+        setHere(vfs_, node, set);
+        changedHere(node);
+        co_return Ok{};
+    }
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(set));
+    heardNow(node, now);
+    changedHere(node);
+    const bool timed = set.mtime || set.mtime_now;
+    if (timed && node->content && node->content->dirty()) node->content->setMtime(now.mtime);
+    co_return Ok{};
+}
+
+u64 AttributeCache::last(InodeId inode) const {
+    const bool watched = vfs_.client.metadata.watches().alive(inode.shard());
+    return static_cast<u64>((watched ? vfs_.options.watched_attr_timeout : vfs_.options.attr_timeout) * kSecond);
+}
+
+u64 AttributeCache::lastNotice(ShardId shard) const {
+    const auto found = lastNotice_.find(shard);
+    return found == lastNotice_.end() ? 0 : found->second;
+}
+
+void AttributeCache::changedHere(const NodePtr& node) { node->changed = vfs_.nodes.tick(); }
+
+void AttributeCache::doubt(Node& node, bool has_no_xattrs) {
+    node.heardAt = 0;
+    if (!has_no_xattrs) node.bareUntil = 0;
+    if (!has_no_xattrs || node.acls.any()) node.acls.until = 0;
+    vfs_.front.changedElsewhere(node);
+}
+
+void AttributeCache::noticed(const shard::Notice& notice) {
+    lastNotice_[notice.inode.shard()] = vfs_.nodes.tick();
+    if (notice.kind == shard::NoticeKind::kName) return vfs_.front.nameChanged({notice.inode, notice.name}, notice.target);
+    vfs_.client.metadata.doubtPolicyOf(notice.inode);
+    if (const NodePtr node = vfs_.nodes.find(notice.inode)) doubt(*node, notice.kind == shard::NoticeKind::kBareInode);
+}
+
+void AttributeCache::missed(ShardId shard) {
+    lastNotice_[shard] = vfs_.nodes.tick();
+    for (const NodePtr& node : vfs_.nodes.all())
+        if (node->id.shard() == shard) doubt(*node, false);
+    vfs_.front.namesChanged(shard);
+}
+
+Task<Result<>> dropPrivileges(Vfs& vfs, NodePtr node, Caller caller) {
+    if (withoutPrivileges(vfs, *node, caller) == node->attributes.mode) co_return Ok{};
+    CO_TRY_OK(co_await vfs.attributes.refreshNow(node)); // another client may have changed the mode
+    const u32 mode = withoutPrivileges(vfs, *node, caller);
+    if (mode == node->attributes.mode) co_return Ok{};
+    shard::SetAttr set;
+    set.inode = node->id;
+    set.mode = mode & 07777;
+    CO_TRY_OK(co_await vfs.attributes.set(node, set));
+    vfs.front.attributesChanged(*node);
+    co_return Ok{};
+}
+
+Task<Result<>> changeAttributes(Vfs& vfs, Call& call, NodePtr node, AttributeChange change, u64 file) {
+    Result<> done = Ok{};
+    const LockUser user{file, call.pid()};
+    if (!change.size) done = co_await checkNamesUnlessOpen(vfs, call, node);
+    else if (file == 0) done = co_await checkNames(vfs, call, node);
+    else done = co_await checkLocks(vfs, node, user);
+    if (!node->pending()) co_await vfs.closes.earlier();
+    if (done) done = co_await applyChange(vfs, call, node, change, file);
+    vfs.nodes.release(node);
+    co_return done;
+}
+
+} // namespace skua::vfs

@@ -1,0 +1,561 @@
+#include "client/vfs/commit/commits.h"
+
+#include <cstring>
+#include <utility>
+#include "client/vfs/commit/new_home.h"
+#include "client/vfs/vfs.h"
+#include "core/base/log.h"
+#include "core/data/geometry.h"
+
+namespace skua::vfs {
+
+namespace {
+constexpr u64 kBeginStream = 2u << 20; // smaller files are sent when they are committed
+constexpr u64 kFeed = 1u << 20;
+constexpr u64 kLetGoAt = 4u << 20;
+constexpr u64 kUnsentMost = 16u << 20; // of one file; then writing waits
+constexpr int kRenewals = 10;          // of a commit's ids: an hour passed each time, in which the shard heard nothing
+constexpr int kNewHomes = 100;         // of a new file, while other clients remove its directory again and again
+constexpr int kUnheard = 10;           // commits, one after the other, of which nobody heard what became
+constexpr u64 kHoldEvery = 10 * kMinute;
+constexpr u64 kHoldSoon = 20 * kSecond; // when space is short, removed files stay for only a minute (shard/space/reclaim.h)
+} // namespace
+
+// Resolved; the cluster's default where the directory is not known, or gone.
+Task<Policy> Commits::policyFor(NodePtr node) {
+    if (!node->dir.none()) {
+        auto policy = co_await vfs_.client.metadata.policyOf(node->dir);
+        if (policy) co_return *policy;
+    }
+    co_return vfs_.client.cluster.defaultPolicy();
+}
+
+// A stream for a content without a base, under an id that was not used yet.
+Task<Result<>> Commits::prepareStream(NodePtr node) {
+    const std::shared_ptr<Content> content = node->content;
+    if (content->stream()) co_return Ok{};
+    Policy policy = co_await policyFor(node);
+    if (content->stream()) co_return Ok{};
+    client::NewId id = node->draft.newId;
+    const bool own = node->pending() && id.from && !node->draft.contentUsed;
+    if (!own) {
+        const ShardId shard = node->pending() ? node->dir.shard() : node->id.shard();
+        CO_TRY(id, co_await vfs_.client.metadata.reservations().take(shard));
+        if (content->stream()) co_return Ok{};
+        if (node->pending()) { // inode and content are of one reservation: the inode is another one from now on
+            node->draft.newId = id;
+            node->draft.contentUsed = false;
+            vfs_.nodes.changeId(node, id.inode(InodeType::kFile));
+        }
+    }
+    content->stream() = std::make_shared<Stream>(vfs_.client, content->overlay(), std::move(policy), id, id.content());
+    co_return Ok{};
+}
+
+Task<> Commits::feed(std::shared_ptr<Content> content, std::shared_ptr<Stream> stream) {
+    (void)co_await stream->feed();
+    (void)content; // whose bytes they were
+    co_return Ok{};
+}
+
+Task<> Commits::pour(NodePtr node) {
+    const std::shared_ptr<Content> content = node->content;
+    if (!content || !content->noBase() || !content->dirty() || node->dropped()) co_return Ok{};
+    if (content->stream() && content->stream()->lapsed()) { // what it sent can be read for a day yet, and is sent anew
+        Locked locked = co_await lock(node);
+        if (content->stream() && content->stream()->lapsed()) {
+            content->resetStream();
+            node->draft.contentUsed = true;
+        }
+    }
+    if (!content->stream()) {
+        if (content->overlay().contiguous(0, kBeginStream) < kBeginStream) co_return Ok{};
+        auto ready = co_await prepareStream(node);
+        if (!ready) co_return Ok{}; // the commit will say so
+    }
+    const std::shared_ptr<Stream> stream = content->stream();
+    if (!stream) co_return Ok{};
+    if (!stream->feeding() && stream->waiting() >= kFeed) vfs_.start(feed(content, stream));
+    // Who writes from the beginning to the end will not touch it again: its memory serves for what follows, and no
+    // other is needed (memory that was never used costs as much as all the rest). Others may: it is kept.
+    const u64 most = vfs_.options.dirty_mib << 20;
+    const bool once = (node->direct > 0 && stream->sequential()) || stream->copies();
+    const u64 enough = stream->copies() ? 1 : kLetGoAt; // where the copies were read from, they will be erased
+    if (once ? stream->durable() >= enough : vfs_.memory.used() > most / 4 * 3) {
+        Locked locked = co_await lock(node);
+        const u64 bytes = once ? ~0ull : most / 4;
+        (void)co_await content->letGo(bytes);
+    }
+    while (stream->feeding() && stream->waiting() > kUnsentMost) {
+        auto waiting = stream->progress().wait();
+        (void)co_await waiting;
+    }
+    co_return Ok{};
+}
+
+// --- commits -------------------------------------------------------------------------------------------------
+
+Task<Result<>> Commits::publish(NodePtr node) {
+    co_await vfs_.closes.earlier();
+    Locked locked = co_await lock(node);
+    auto done = co_await publishLocked(node);
+    co_return done;
+}
+
+Task<Result<>> Commits::makeDurable(NodePtr node) {
+    CO_TRY_OK(co_await publish(node));
+    auto done = co_await vfs_.client.metadata.leases().settle(node->id.shard());
+    co_return done;
+}
+
+// Other clients see the change only after the commit. With the time of the last write, an incremental backup that ran in between
+// would never copy it.
+void Commits::fixChangeTime(Node& node) {
+    if (!node.uncommitted() || node.deferred.ctime == node.ctime() || !vfs_.givesTimes()) return;
+    node.deferred.ctime = std::max(vfs_.now(), Wall{node.ctime().value + 1});
+}
+
+Task<Result<>> Commits::publishLocked(NodePtr node) {
+    if (!node->uncommitted()) co_return Ok{};
+    const std::shared_ptr<Content> content = node->content;
+    const Wall shown = node->ctime();
+    if (node->deferred.ctime == Wall{}) fixChangeTime(*node);
+    else node->deferred.ctime = shown;
+    const bool was_pending = node->pending();
+    const shard::Amount growth{growthOf(*node), node->pending()};
+    Result<> done = Ok{};
+    for (int attempt = 0;; attempt++) {
+        done = Ok{};
+        if (node->pending()) {
+            done = co_await commitFresh(node);
+        } else {
+            if (content && content->dirty()) done = co_await commitExisting(node);
+            // What did not go with the content.
+            if (done && node->anyDeferred()) done = co_await commitAttributes(node);
+        }
+        // On a hard mount a commit stays unanswered only if this machine was cut off for minutes. A second one does no harm.
+        if (done.code() != Code::OutcomeUnknown || !vfs_.client.services.hard() || attempt == kUnheard) break;
+        if (content) content->resetStream();
+        node->draft.contentUsed = true;
+    }
+    node->deferred.ctime = {};
+    vfs_.attributes.changedHere(node);
+    if (node->ctime() != shown) vfs_.front.attributesChanged(*node);
+    if (done) {
+        if (node->attributes.nlink > 0)
+            vfs_.client.metadata.quotas().used(vfs_.client.metadata.lastPolicyOf(node->dir).quota_root, growth);
+        node->errors.failed = Error();
+        if (content) giveBack(*content);
+        if (was_pending) co_await vfs_.directoryHolds.settle(node->dir);
+        co_return done;
+    }
+    if (content) content->resetStream();
+    if (content && done.code() == Code::LockLost) { // others may have had the lock since, and written
+        discard(node, done.error());
+        vfs_.client.metadata.locks().gaveUp(node->id);
+    }
+    node->heardAt = 0;
+    node->draft.contentUsed = true;
+    node->errors.failed = done.error();
+    node->errors.told = false;
+    log::warn("commit failed path={} error={}", vfs_.nodes.pathOf(node), done.error().message());
+    co_return done;
+}
+
+Task<Result<>> Commits::publishNames(InodeId dir) {
+    Result<> first = Ok{};
+    for (const NodePtr& node : vfs_.nodes.pendingIn(dir)) {
+        if (!node->pending()) continue;
+        auto done = co_await publish(node);
+        if (!done && first) first = done;
+    }
+    auto settled = co_await vfs_.client.metadata.leases().settle(dir.shard());
+    co_return first ? settled : first;
+}
+
+// Our name becomes everybody's.
+Task<Result<>> Commits::commitFresh(NodePtr node) {
+    const std::shared_ptr<Content> content = node->content;
+    Result<> under_its_name = Ok{};
+    for (int attempt = 0;; attempt++) {
+        CO_TRY_OK(co_await prepareStream(node));
+        const std::shared_ptr<Stream> stream = content->stream();
+        if (stream->lapsed() && attempt < kRenewals) {
+            renewIds(node, node->dir.shard());
+            continue;
+        }
+        if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
+        auto finished = co_await stream->finish(content->size());
+        if (beginAnew(node, finished.code(), attempt)) continue;
+        CO_TRY(shard::NewContent made, std::move(finished));
+        shard::CommitFile request;
+        request.dir = node->dir;
+        request.name = node->name;
+        request.reservation = node->draft.newId.reservation();
+        request.inode = node->id;
+        request.commit_mode = shard::CommitMode::kCreate;
+        request.mode = node->attributes.mode & 07777;
+        request.uid = node->attributes.uid;
+        request.gid = node->attributes.gid;
+        request.atime = node->attributes.atime;
+        request.mtime = content->mtime().value_or(node->attributes.mtime);
+        request.ctime = node->deferred.ctime;
+        if (request.ctime != Wall{}) request.birth = node->attributes.birth;
+        const client::Sent sent = content->sentAsHere(made.content, {});
+        request.content = std::move(made);
+        request.xattrs = node->xattrs;
+        auto reply = co_await vfs_.client.metadata.commitFile(std::move(request));
+        if (reply.code() == Code::OutcomeUnknown) content->unheard(sent);
+        if (reply) {
+            committed(node, reply->attributes);
+            vfs_.nodes.removePending(node);
+            vfs_.attributes.newIn(node->dir, reply->timeOfDirectory());
+            if (!under_its_name) vfs_.directoryHolds.left(node->dir);
+            co_return under_its_name;
+        }
+        if (beginAnew(node, reply.code(), attempt)) continue;
+        if (reply.code() == Code::NotFound && !node->linking() && attempt < kNewHomes) {
+            CO_TRY_OK(co_await moveToNewHome(node));
+            continue;
+        }
+        if (reply.code() != Code::Exists || node->linking()) co_return reply.error();
+        // Somebody else made the name meanwhile: our bytes go over theirs. (Or we did, and did not hear of it.)
+        const InodeId there = reply.error().inode;
+        // The program has not opened a file in another directory, and may have no right to change it.
+        if (!there.isFile() ||
+            (node->draft.rehomed && there != node->id)) { // a shell does not notice that close() fails, so the bytes are kept
+            if (!under_its_name) co_return under_its_name;
+            vfs_.nodes.removeName(node);
+            vfs_.nodes.unhint(node);
+            node->name = recoveredName(node->name, node->id);
+            vfs_.nodes.addPending(node);
+            content->resetStream();
+            node->draft.contentUsed = true;
+            under_its_name = Error(there.isDirectory() ? Code::IsDirectory : Code::Exists,
+                                   "another client has taken the name; the file is stored as " + node->name);
+            continue;
+        }
+        vfs_.nodes.removePending(node);
+        vfs_.nodes.changeId(node, there);
+        node->draft.truncating = node->draft.truncating && content->dirty();
+        content->follow(there, node->draft.truncating);
+        if (!content->dirty()) { // nothing was written: it is simply theirs
+            content->discard();
+            co_return Ok{};
+        }
+        auto done = co_await commitExisting(node);
+        co_return done;
+    }
+}
+
+Task<Result<>> Commits::commitAttributes(NodePtr node) {
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(node->deferred));
+    node->deferred = shard::SetAttr();
+    vfs_.attributes.heardNow(node, now);
+    co_return Ok{};
+}
+
+namespace {
+// Attributes that go with a content.
+template <class Commit>
+void addDeferred(Node& node, Commit& request) {
+    const shard::SetAttr& d = node.deferred;
+    request.mode = d.mode;
+    request.uid = d.uid;
+    request.gid = d.gid;
+    request.atime = d.atime;
+    request.ctime = d.ctime;
+}
+} // namespace
+
+// All of it is the servers' now.
+void Commits::committed(const NodePtr& node, const Attributes& now) {
+    node->deferred = shard::SetAttr();
+    node->content->committed(now);
+    node->errors.incomplete = Error();
+    vfs_.attributes.heardNow(node, now);
+    vfs_.front.committedWhole(*node);
+}
+
+// An earlier commit of the whole content, of which nobody heard, was applied.
+Task<Result<bool>> Commits::arrivedUnheard(NodePtr node) {
+    const std::shared_ptr<Content> content = node->content;
+    if (!content->anyUnheardWhole()) co_return false;
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.getAttr(node->id));
+    if (!content->isUnheardWhole(now)) co_return false;
+    content->resetStream(); // what was sent once more is in nobody's file
+    committed(node, now);
+    co_return true;
+}
+
+Task<Result<>> Commits::commitExisting(NodePtr node) {
+    const std::shared_ptr<Content> content = node->content;
+    Policy policy = co_await policyFor(node);
+    Result<> done = Error(Code::Conflict);
+    CO_TRY(bool there, co_await arrivedUnheard(node));
+    if (there) co_return Ok{};
+    if (content->noBase() && !content->unheard()) {
+        const bool unconditionally = content->whole();
+        if (!unconditionally && content->size() <= client::inlineMost(policy)) {
+            done = co_await commitInline(node, policy);
+        } else {
+            done = co_await commitWhole(node, policy, unconditionally);
+        }
+        if (done || unconditionally || done.code() != Code::Conflict) co_return done;
+        CO_TRY(there, co_await arrivedUnheard(node));
+        if (there) co_return Ok{};
+        content->resetStream();
+    }
+    const Attributes before = content->committed() ? *content->committed() : Attributes();
+    std::optional<Attributes> all;
+    client::Sent sent;
+    if (content->unheard()) { CO_TRY(all, co_await content->learn()); }
+    if (!all) {
+        CO_TRY_OK(co_await content->restore());
+        client::Edit edit = content->edit(policy);
+        edit.ctime = node->deferred.ctime;
+        auto edited = co_await client::editFile(vfs_.client, std::move(edit), &sent);
+        if ((edited.code() == Code::OutcomeUnknown && sent.generation.value != 0) || (!edited && sent.begun))
+            content->unheard(sent);
+        CO_TRY(all, std::move(edited));
+    }
+    const Attributes now = *all;
+    content->committed(now, sent.patches);
+    node->errors.incomplete = Error();
+    node->deferred.mtime.reset(); // older than what was written
+    vfs_.attributes.heardNow(node, now);
+    vfs_.front.committedEdit(node, before);
+    co_return Ok{};
+}
+
+// A small content over an empty one: no block, one round trip, no past version.
+Task<Result<>> Commits::commitInline(NodePtr node, Policy policy) {
+    const std::shared_ptr<Content> content = node->content;
+    CO_TRY_OK(co_await content->restore());
+    const Attributes base = *content->committed();
+    shard::EditContent request;
+    request.inode = node->id;
+    request.content = base.content;
+    request.base = base.generation;
+    request.size = content->size();
+    request.mtime = content->mtime();
+    request.inline_bytes.emplace();
+    std::string& bytes = request.inline_bytes->value;
+    bytes.resize(content->size(), '\0');
+    CHECK(bytes.size() <= client::inlineMost(policy));
+    content->overlay().each(0, bytes.size(), [&](u64 from, u64 to, const Overlay::Extent* e, u64 in_extent) {
+        if (e && e->held()) std::memcpy(bytes.data() + from, e->bytes.data() + in_extent, to - from);
+    });
+    addDeferred(*node, request);
+    const client::Sent sent = content->sentAsHere(base.content, Generation{base.generation.value + 1});
+    auto now = co_await vfs_.client.metadata.editContent(std::move(request));
+    if (now.code() == Code::OutcomeUnknown) content->unheard(sent);
+    if (!now) co_return now.error();
+    committed(node, *now);
+    co_return Ok{};
+}
+
+Task<Result<>> Commits::commitWhole(NodePtr node, Policy policy, bool unconditionally) {
+    (void)policy;
+    const std::shared_ptr<Content> content = node->content;
+    for (int attempt = 0;; attempt++) {
+        CO_TRY_OK(co_await prepareStream(node));
+        const std::shared_ptr<Stream> stream = content->stream();
+        if (stream->lapsed() && attempt < kRenewals) {
+            renewIds(node, node->id.shard());
+            continue;
+        }
+        shard::SetContent request;
+        if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
+        auto finished = co_await stream->finish(content->size());
+        if (beginAnew(node, finished.code(), attempt)) continue;
+        CO_TRY(request.content, std::move(finished));
+        request.inode = node->id;
+        request.reservation = stream->id().reservation();
+        request.mtime = content->mtime();
+        if (!unconditionally) {
+            request.base = content->committed()->content;
+            request.base_generation = content->committed()->generation;
+        }
+        addDeferred(*node, request);
+        const client::Sent sent = content->sentAsHere(request.content.content, {});
+        auto now = co_await vfs_.client.metadata.setContent(std::move(request));
+        if (now.code() == Code::OutcomeUnknown) {
+            content->unheard(sent);
+            content->unheardWhole(sent.content);
+        }
+        if (now) {
+            committed(node, *now);
+            co_return Ok{};
+        }
+        if (!beginAnew(node, now.code(), attempt)) co_return now.error();
+    }
+}
+
+// True: the refusal concerns only the blocks that were sent, and the next attempt sends the bytes again.
+bool Commits::beginAnew(const NodePtr& node, Code refusal, int attempt) {
+    if (attempt >= kRenewals || !node->content->stream()) return false;
+    if (refusal == Code::Expired) {
+        renewIds(node, node->content->stream()->id().from->shard);
+    } else if (refusal == Code::Stale) { // their disks are lost (client/data/mend.h), but the bytes may still be in memory
+        node->content->resetStream();
+        node->draft.contentUsed = true;
+    }
+    return refusal == Code::Expired || refusal == Code::Stale;
+}
+
+// Another client has removed the directory of a new file.
+Task<Result<>> Commits::moveToNewHome(NodePtr node) {
+    const std::string before = vfs_.nodes.pathOf(node);
+    CO_TRY(const Name home, co_await newHomeOf(vfs_, node));
+    vfs_.nodes.removeName(node);
+    vfs_.nodes.unhint(node);
+    vfs_.directoryHolds.left(node->dir);
+    node->draft.rehomed = node->draft.rehomed || home.dir != node->dir;
+    node->dir = home.dir;
+    if (!vfs_.nodes.pending(node->dir, node->name)) vfs_.nodes.addPending(node);
+    node->content->resetStream();
+    node->draft.contentUsed = true;
+    log::warn("another client removed the directory of a new file path={} stored_in={}", before, home.name);
+    co_return Ok{};
+}
+
+// The reservation has ended, since this machine slept or was cut off: what was sent under it is read back and sent anew.
+void Commits::renewIds(const NodePtr& node, ShardId shard) {
+    const std::shared_ptr<Stream> stream = node->content->stream();
+    log::warn("written anew: the reservation of what was written has ended path={}", vfs_.nodes.pathOf(node));
+    vfs_.client.metadata.reservations().drop(shard, stream->id().reservation());
+    node->content->resetStream();
+    node->draft.contentUsed = true;
+}
+
+void Commits::giveBack(Content& content) {
+    for (client::NewId& id : content.spent()) vfs_.start(vfs_.client.giveUp(std::move(id)));
+}
+
+void Commits::forgetContent(const NodePtr& node) {
+    if (!node->content) return;
+    node->content->discard();
+    giveBack(*node->content);
+    node->content.reset();
+    withContent_.erase(node->ino);
+}
+
+// --- closing --------------------------------------------------------------------------------------------------
+
+Task<> Commits::closed(NodePtr node, bool commit) {
+    CHECK(node->handles > 0);
+    if (commit && !node->directory() && node->content) {
+        // What failed and was told is not tried again: the program knows.
+        const bool known = node->errors.failed.code != Code::Ok && node->errors.told;
+        if (!known) (void)co_await publish(node);
+    }
+    if (--node->handles > 0 || node->directory()) {
+        vfs_.nodes.release(node);
+        co_return Ok{};
+    }
+    Locked locked = co_await lock(node);
+    // What was changed since the commit above, while this descriptor was still counted: with async_close that is usual.
+    if (node->errors.failed.code == Code::Ok && node->content && (commit || !node->pending())) (void)co_await publishLocked(node);
+    if (node->handles > 0) co_return Ok{}; // opened again meanwhile
+    if (node->nameless()) vfs_.names.drop(node);
+    node->locks.reset(); // who still releases some has it too
+    const bool lost = node->content && (node->content->dirty() || node->pending() || node->anyDeferred()) && !node->dropped();
+    if (lost) log::error("never committed path={} error={}", vfs_.nodes.pathOf(node), node->errors.failed.message());
+    if ((lost || node->errors.lostBytes.code != Code::Ok) && !node->errors.told) vfs_.losses.add(vfs_.nodes.pathOf(node));
+    node->errors.lostBytes = Error();
+    if (node->pending()) vfs_.names.drop(node);
+    vfs_.space.releaseIfRemoved(*node);
+    forgetContent(node);
+    node->errors.failed = Error();
+    node->exclusive = false;
+    node->deferred = shard::SetAttr();
+    if (node->held) {
+        node->holdDue = 0;
+        node->held = false;
+        (void)co_await vfs_.client.metadata.hold(node->id, true);
+    }
+    locked.unlock();
+    vfs_.nodes.release(node);
+    co_return Ok{};
+}
+
+// With the node's lock.
+void Commits::discard(const NodePtr& node, const Error& why) {
+    log::error("changes are lost path={} error={}", vfs_.nodes.pathOf(node), why.message());
+    node->errors.lostBytes = why;
+    node->content->discard();
+    node->deferred.ctime = {};
+    giveBack(*node->content);
+    vfs_.attributes.changed(node);
+    vfs_.front.changesDiscarded(node);
+}
+
+Task<> Commits::giveUp(NodePtr node, Error why) {
+    Locked locked = co_await lock(node);
+    if (!node->pending() && node->content && node->content->dirty()) discard(node, why);
+    co_return Ok{};
+}
+
+Content& Commits::contentOf(const NodePtr& node) {
+    if (!node->content) node->content = std::make_shared<Content>(vfs_.client, vfs_.memory, node->id, node->pending());
+    withContent_[node->ino] = node;
+    return *node->content;
+}
+
+Task<> Commits::holdAll(std::vector<NodePtr> open) {
+    shard::Hold request;
+    for (const NodePtr& node : open) {
+        node->held = true;
+        node->holdDue = vfs_.clock.now().value + kHoldEvery;
+        request.inodes.push_back(node->id);
+    }
+    const auto held = co_await vfs_.client.metadata.leases().mutate(groupOf(open[0]->id.shard()), request);
+    if (held) co_return Ok{};
+    log::warn("open files could not be held files={} error={}", open.size(), held.error().message());
+    for (const NodePtr& node : open) node->holdDue = 0;
+    co_return Ok{};
+}
+
+Task<> Commits::renewHolds() {
+    constexpr std::size_t kHeldAtOnce = 1024;
+    for (;;) {
+        auto waiting = stop_.wait(vfs_.clock, kHoldSoon);
+        const bool stopped = co_await waiting;
+        if (stopped) co_return Ok{};
+        std::map<ShardId, std::vector<NodePtr>> due, open;
+        for (const auto& one : std::map(withContent_)) {
+            const NodePtr node = one.second.lock();
+            // Where nobody writes any more, or not soon, what was sent still needs a reservation that lives.
+            const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
+            if (stream && (stream->lapsed() || stream->copies())) vfs_.start(pour(node));
+            if (stream && stream->checkDisks()) vfs_.start(feed(node->content, stream));
+            if (node) open[node->id.shard()].push_back(node);
+            if (!node || node->handles == 0 || node->pending() || node->dropped() || vfs_.clock.now().value < node->holdDue)
+                continue;
+            std::vector<NodePtr>& of_shard = due[node->id.shard()];
+            of_shard.push_back(node);
+            if (of_shard.size() == kHeldAtOnce) vfs_.start(holdAll(std::exchange(of_shard, {})));
+        }
+        for (auto& of_shard : open) vfs_.front.stillOpen(std::move(of_shard.second));
+        for (auto& of_shard : due)
+            if (!of_shard.second.empty()) vfs_.start(holdAll(std::move(of_shard.second)));
+    }
+}
+
+bool Commits::unwanted(ContentId content) const {
+    return std::ranges::any_of(withContent_, [content](const auto& one) {
+        const NodePtr node = one.second.lock();
+        const Stream* stream = node && node->discarders > 0 && node->content ? node->content->stream().get() : nullptr;
+        return stream && stream->content() == content;
+    });
+}
+
+bool Commits::anyInReservedSpace() const {
+    return std::ranges::any_of(withContent_, [](const auto& one) {
+        const NodePtr node = one.second.lock();
+        return node && node->content && node->content->inReservedSpace();
+    });
+}
+
+} // namespace skua::vfs

@@ -1,0 +1,102 @@
+#include "client/vfs/listing.h"
+
+#include "client/vfs/vfs.h"
+#include "client/vfs/whiteout.h"
+
+namespace skua::vfs {
+
+namespace {
+
+constexpr u32 kPageOfNames = 1000;
+constexpr u64 kListingLasts = 10 * kSecond;
+constexpr std::size_t kDots = 2;
+constexpr std::size_t kNamesKept = 20'000; // behind the one that is listed, at least half of it
+
+} // namespace
+
+void Listing::begin() {
+    const InodeId parent = node_->id == kRoot || node_->dir.none() ? kRoot : node_->dir;
+    items_.clear();
+    first_ = 0;
+    ours_.clear();
+    cookie_ = 2;
+    begun_ = true;
+    end_ = false;
+    items_.push_back({".", node_->id, std::nullopt, 0});
+    items_.push_back({"..", parent, std::nullopt, 0});
+    for (const NodePtr& node : vfs_.nodes.pendingIn(node_->id)) {
+        ours_.insert(node->name);
+        items_.push_back({node->name, node->id, node->attributes, vfs_.nodes.tick()});
+    }
+}
+
+Task<Result<>> Listing::more(bool attributes) {
+    const u64 tick = vfs_.nodes.tick(), asked = vfs_.clock.now().value;
+    CO_TRY(auto page, co_await vfs_.client.metadata.readDir(node_->id, cookie_, kPageOfNames, attributes));
+    for (auto& entry : page.entries) {
+        cookie_ = std::max(cookie_, entry.cookie);
+        if (!vfs_.options.read_only && Whiteout::left(entry, vfs_.now())) {
+            (void)co_await vfs_.client.metadata.unlink(node_->id, entry.name, entry.inode);
+        }
+        if (Whiteout::hidden(entry)) continue;
+        if (!ours_.contains(entry.name)) items_.push_back({std::move(entry.name), entry.inode, entry.attributes, tick, asked});
+    }
+    end_ = page.end || page.entries.empty();
+    co_return Ok{};
+}
+
+NodePtr Listing::take(const Item& item) {
+    NodePtr node = vfs_.nodes.find(item.inode);
+    const bool dots = item.name == "." || item.name == "..";
+    // Attributes that are older than what was changed here are not told; nor names of a changed directory; nor attributes of a
+    // file that is open: it may have been heard of since.
+    // After a notice of any change in their shards, the kernel has to look them up one by one, too.
+    const bool unchanged =
+        item.tick > std::max(vfs_.attributes.lastNotice(item.inode.shard()), vfs_.attributes.lastNotice(node_->id.shard())) &&
+        vfs_.clock.now().value < item.at + kListingLasts;
+    const bool fresh = unchanged && item.attributes && item.tick > node_->changed &&
+                       (!node || (item.tick > node->changed && node->handles == 0));
+    const bool ours = node && node->pending() && node->dir == node_->id && node->name == item.name;
+    if (dots || (!fresh && !ours)) return nullptr;
+    if (ours) {
+        node->lookups++;
+    } else {
+        node = vfs_.nodes.looked(item.inode, *item.attributes, node_->id, item.name);
+        node->heardAt = item.at;
+    }
+    return node;
+}
+
+Task<Result<>> Listing::read(u64 offset, bool attributes, const Visit& visit) {
+    auto turn = lock_.acquire();
+    co_await turn;
+    if (!begun_ || offset == 0 || offset < first_) {
+        begin();
+        vfs_.accessTimes.probablyRead(node_);
+    }
+    Result<> good = Ok{};
+    for (u64 index = offset; good;) {
+        if (index < first_ + items_.size()) {
+            if (!visit(items_[index - first_], index + 1)) break;
+            index++;
+            continue;
+        }
+        // "." and ".." alone would tell a program nothing; overlayfs even takes them for all that the directory can say.
+        if (end_ || (index > offset && index > kDots)) break;
+        for (; items_.size() > kNamesKept && first_ + kNamesKept / 2 < index; first_++) items_.pop_front();
+        good = co_await more(attributes);
+    }
+    lock_.release();
+    co_return good;
+}
+
+Task<> Listing::close() {
+    auto turn = lock_.acquire();
+    co_await turn;
+    lock_.release();
+    node_->handles--;
+    vfs_.nodes.release(node_);
+    co_return Ok{};
+}
+
+} // namespace skua::vfs

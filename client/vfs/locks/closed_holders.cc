@@ -1,0 +1,48 @@
+#include "client/vfs/locks/closed_holders.h"
+
+#include <algorithm>
+#include "client/vfs/vfs.h"
+
+namespace skua::vfs {
+
+namespace {
+
+constexpr u64 kAwaitHoldersFor = 30 * kSecond;
+constexpr u64 kFirstAskAgain = kMillisecond / 2, kLongestAskAgain = 32 * kMillisecond;
+
+} // namespace
+
+Task<> ClosedHolders::awaitRelease(NodePtr node, FileLock wanted, const std::function<bool()>& gone) {
+    wanted.client = vfs_.client.options.client;
+    const u64 until = vfs_.clock.now().value + kAwaitHoldersFor;
+    const auto patient = [&] { return !gone() && vfs_.clock.now().value < until; };
+    while (node->locks && lockHolderHere(vfs_, *node, wanted) && patient()) {
+        const bool closing = co_await vfs_.front.stillClosing(node->locks);
+        if (!closing) break;
+    }
+    if (lockHolderHere(vfs_, *node, wanted) || node->pending() || node->dropped()) co_return Ok{};
+    u64 question = 0;
+    for (u64 pause = kFirstAskAgain; patient(); pause = std::min(2 * pause, kLongestAskAgain)) {
+        question = co_await vfs_.client.metadata.locks().askHolders(node->id, wanted, question);
+        if (question == 0) break;
+        Sleep nap(vfs_.clock, pause);
+        co_await nap;
+    }
+    co_return Ok{};
+}
+
+void ClosedHolders::asked(InodeId inode, u64 question) {
+    if (answering_.emplace(inode, question).second) vfs_.start(answer(inode, question));
+}
+
+Task<> ClosedHolders::answer(InodeId inode, u64 question) {
+    bool closing = false;
+    const auto known = vfs_.locksOfFiles.find(inode);
+    if (auto locks = known == vfs_.locksOfFiles.end() ? nullptr : known->second.lock())
+        closing = co_await vfs_.front.stillClosing(std::move(locks));
+    co_await vfs_.client.metadata.locks().answer(inode, question, closing);
+    answering_.erase({inode, question});
+    co_return Ok{};
+}
+
+} // namespace skua::vfs

@@ -1,0 +1,187 @@
+// Nodes: the inodes that the front end knows or that have something uncommitted, and the names that only this client sees yet.
+//
+// An inode's number for programs is its InodeId's value, and 1 for the root. A node lives while the front end remembers it
+// (lookups), while it is open, and while it has bytes or a name that are not committed. A task that works on one holds a NodePtr.
+//
+// Names are remembered as the front end has them: under which names it may use an inode without asking (name_checks.h), and
+// where a file was last seen, for messages and policies.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <string>
+#include <unordered_map>
+#include <vector>
+#include "client/vfs/commit/content.h"
+#include "client/vfs/locks/locks.h"
+#include "core/async/sync.h"
+
+namespace skua::vfs {
+
+struct Name {
+    InodeId dir;
+    std::string name;
+    auto operator<=>(const Name&) const = default;
+};
+
+class Front;
+
+//   kNew ─────────── commit ────────────► kStored
+//   kNameless ─ link ─► kLinking ─ commit ─► kStored; if the commit fails, kNameless again
+//   kNew, kNameless ─ removed, or closed without a commit ─► kDropped
+struct Node {
+    enum class State : u8 { kStored, kNew, kNameless, kLinking, kDropped } state{};
+    u64 ino = 0; // what programs see
+    InodeId id;  // the servers'; another one if a name of ours turned out to be taken
+    u64 lookups = 0;
+    u32 handles = 0; // open files and directories
+    u32 direct = 0;  // of them: whose reads and writes bypass the front end's cache
+
+    InodeId dir; // hint: where it is, as what
+    std::string name;
+    struct Used {
+        Name name;
+        u64 until = 0;
+    };
+    std::vector<Used> used; // names by which the front end may come to it without asking, and until when
+    u64 usesMoreUntil = 0;  // there are further ones
+
+    Attributes attributes; // last heard, or ours while pending()
+    u64 heardAt = 0;       // when `attributes` were the servers'; 0: they may be others by now
+    u64 bareUntil = 0;     // it was made here, and until then it is taken to have no xattrs
+    u64 changed = 0;       // Nodes::tick() of the last change made here: of attributes, of names in it
+    struct Acls {
+        std::string access, defaults; // empty: none
+        u64 until = 0, changes = 0;   // how long they are trusted; how often this client has changed them
+        bool any() const { return !access.empty() || !defaults.empty(); }
+    } acls;
+
+    struct Draft { // what the first commit of a pending node needs
+        client::NewId newId;
+        bool contentUsed = false;                 // newId's content went into a commit that failed
+        bool truncating = false;                  // made with O_TRUNC
+        bool rehomed = false;                     // its directory was removed, and it has moved to another (commit/new_home.h)
+        std::vector<std::shared_ptr<Node>> above; // the directories of its path, kept for the same case
+    } draft;
+    std::vector<shard::Xattr> xattrs; // while oursAlone()
+    bool exclusive = false;           // made here with O_EXCL and open since: what fchmod and others say goes with the content
+    shard::SetAttr deferred;          // exclusive: that, until it is committed; any file: the ctime of its commit
+    std::shared_ptr<Content> content; // regular files that are open, or not committed yet
+    bool held = false;                // the shard was asked to keep it
+    u64 holdDue = 0;                  // when to ask it again
+    struct Errors {
+        Error failed;      // the last commit's; told by close and fsync
+        bool told = false; // somebody heard of it
+        Error lostBytes;   // changes were given up since it was opened: every fsync() and close() says so
+        Error incomplete;  // a commit failed after close() had returned: fsync(), rename() and link() fail until it is rewritten
+    } errors;
+
+    std::shared_ptr<LocksOfFile> locks; // null: nobody has asked for any since it was opened
+    u32 locking = 0;                    // requests for locks that are under way
+    u32 discarders = 0;                 // requests that wait for the lock in order to remove or replace the content
+    Semaphore lock{1};                  // who changes or commits content, or a pending one's attributes
+
+    bool oursAlone() const { return state != State::kStored; } // no server knows it
+    bool pending() const { return oursAlone() && !dropped(); } // it may still be committed
+    bool nameless() const { return state == State::kNameless; }
+    bool linking() const { return state == State::kLinking; }
+    bool dropped() const { return state == State::kDropped; }
+    bool directory() const { return id.isDirectory(); }
+    bool anyDeferred() const { return deferred.mode || deferred.uid || deferred.gid || deferred.atime || deferred.mtime; }
+    // It has a name, bytes or attributes that the servers are to get.
+    bool uncommitted() const {
+        return !dropped() && !nameless() && (pending() || anyDeferred() || (content && content->dirty()));
+    }
+    Wall ctime() const; // as programs here see it
+    // Of a pending node. NoSpace: all of them together would be too long.
+    Result<> setXattr(const std::string& name, const std::string& value);
+};
+using NodePtr = std::shared_ptr<Node>;
+
+// Holds a node's lock:  Locked locked = co_await lock(node);
+class Locked {
+public:
+    explicit Locked(NodePtr node) : node_(std::move(node)) {}
+    ~Locked() { unlock(); }
+    Locked(Locked&&) = default;
+    void unlock() {
+        if (node_) node_->lock.release();
+        node_.reset();
+    }
+
+private:
+    NodePtr node_;
+};
+
+struct [[nodiscard]] Locking : Semaphore::Acquire {
+    explicit Locking(const NodePtr& of) : Acquire{of->lock}, node(of) {}
+    Locked await_resume() const noexcept { return Locked(node); }
+    const NodePtr& node;
+};
+inline Locking lock(const NodePtr& node) { return Locking(node); }
+
+// Acquires the lock for a request that removes or replaces the content. A commit that holds it stops waiting for space.
+Task<> acquireToDiscard(NodePtr node);
+
+class Nodes {
+public:
+    static constexpr std::size_t kMostUsed = 8; // of a file with many links
+
+    // `keeps_ns`: how long the kernel uses a name without asking.
+    Nodes(Clock& clock, Front& front, u64 keeps_ns);
+    static u64 inoOf(InodeId id) { return id == kRoot ? 1 : id.value; }
+    static InodeId idOf(u64 ino) { return ino == 1 ? kRoot : InodeId{ino}; }
+
+    // Of a request; made if it is not there (the kernel knows more than we after a lost reply).
+    NodePtr of(u64 ino);
+    NodePtr find(InodeId id); // null: not known
+    // It has got another id: a name of ours was taken, or its ids came too late. The kernel keeps its number, also when it looks
+    // the file up again, unless it knows the other inode already.
+    void changeId(const NodePtr& node, InodeId id);
+    // One lookup of the kernel's more.
+    NodePtr looked(InodeId id, const Attributes& attributes, InodeId dir, const std::string& name);
+    // Takes over what the servers say, under what they do not know yet.
+    void heard(Node& node, const Attributes& now);
+    void forget(u64 ino, u64 lookups);
+    // Goes if nothing needs it any more.
+    void release(const NodePtr& node);
+
+    // --- names -----------------------------------------------------------------------------------------
+    // The kernel hears now that `name` is this node.
+    void hint(const NodePtr& node, InodeId dir, const std::string& name);
+    NodePtr hinted(InodeId dir, const std::string& name); // null: not known; may be out of date
+    void unhint(InodeId dir, const std::string& name);    // a name that was removed here: the kernel forgets it
+    void unhint(const NodePtr& node);                     // all its names
+    // By which the kernel may come to it without asking. None: there are too many of them.
+    std::optional<std::vector<Name>> usableNames(const Node& node);
+    NodePtr pending(InodeId dir, const std::string& name); // null: none
+    void addPending(const NodePtr& node);
+    void removePending(const NodePtr& node);
+    void removeName(const NodePtr& node); // it stays pending, without one
+    std::vector<NodePtr> pendingIn(InodeId dir);
+    bool anyPendingIn(InodeId dir);
+    // The directory and those above it, as far as they are known, without the root.
+    std::vector<NodePtr> upFrom(InodeId dir);
+    // "dir/name" as far as it is known, for messages.
+    std::string pathOf(const NodePtr& node) { return pathOf(node->dir, node->name); }
+    std::string pathOf(InodeId dir, const std::string& name);
+
+    u64 tick() { return ++tick_; }
+    std::vector<NodePtr> all();
+    std::size_t count() const { return nodes_.size(); }
+
+private:
+    void forgetHint(const Name& name, const Node& node); // if it is this node's
+    u64 numberOf(InodeId id) const;                      // of the node that has it
+
+    Clock& clock_;
+    Front& front_;
+    const u64 keeps_;
+    std::unordered_map<u64, NodePtr> nodes_;      // by ino
+    std::unordered_map<InodeId, u64> renumbered_; // id -> ino, of nodes that have got another id
+    std::map<Name, NodePtr> pending_;
+    std::map<Name, std::weak_ptr<Node>> hints_;
+    u64 tick_ = 0;
+};
+
+} // namespace skua::vfs

@@ -1,0 +1,16 @@
+// The options of a file system (vfs.h). docs/mount.md explains those of the same names.
+#pragma once
+
+#include "core/base/types.h"
+
+namespace skua::vfs {
+
+struct Options {
+    double attr_timeout = 1;                                      // seconds for which attributes are trusted
+    double watched_attr_timeout = 10, watched_entry_timeout = 10; // the same, and for names, while the shard reports changes
+    bool leases = true, acl = true, read_only = false;
+    bool async_close = false; // durable=fsync
+    u64 dirty_mib = 256;      // uncommitted bytes in memory
+};
+
+} // namespace skua::vfs

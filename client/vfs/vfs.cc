@@ -1,0 +1,94 @@
+#include "client/vfs/vfs.h"
+
+#include "client/vfs/commit/leaving.h"
+#include "core/base/version.h"
+
+namespace skua::vfs {
+
+namespace {
+
+constexpr u64 kAccessTimesGrace = 2 * kSecond; // in the end
+constexpr u64 kSpaceEvery = kMinute;
+
+} // namespace
+
+Vfs::Vfs(client::Client& c, Front& f, Options o)
+    : clock(c.clock),
+      client(c),
+      front(f),
+      options(o),
+      nodes(clock, front, static_cast<u64>(options.watched_entry_timeout * kSecond)),
+      memory(options.dirty_mib << 20) {
+    client.metadata.locks().setTold([this](const std::vector<InodeId>& inodes) { locksLost(inodes); });
+    client.spaceWait.unwanted = [this](ContentId content) { return commits.unwanted(content); };
+    client.spaceWait.reservedDataWaits = [this] { return commits.anyInReservedSpace(); };
+}
+
+Vfs::~Vfs() {
+    client.metadata.locks().setTold({});
+    client.metadata.locks().setLeaseEnds({});
+    directoryHolds.stop();
+    client.spaceWait.unwanted = {};
+    client.spaceWait.reservedDataWaits = {};
+}
+
+void Vfs::startBackground() {
+    client.metadata.watches().start({[this](const shard::Notice& notice) { attributes.noticed(notice); },
+                                     [this](ShardId shard) { attributes.missed(shard); },
+                                     [this](InodeId inode, u64 question) { closedHolders.asked(inode, question); }});
+    if (options.leases)
+        client.metadata.leases().start(
+            options.async_close ? client::Commit::kLater : client::Commit::kNow,
+            [this](const shard::Decision& decision, const Error& why) { decisionLost(*this, decision, why); });
+    tasks_.spawn(learnLevel());
+    tasks_.spawn(commits.renewHolds());
+    tasks_.spawn(keepSpaceKnown());
+}
+
+// The first file and the first mkdir should know the level already, also soon after it has risen.
+Task<> Vfs::learnLevel() {
+    constexpr int kEagerLooks = 60;
+    for (int look = 0; !stop_.isSet() && !client.metadata.spread().hasLevel(kLevel); look += look < kEagerLooks) {
+        auto next = stop_.wait(clock, look < kEagerLooks ? kSecond : kSpaceEvery);
+        (void)co_await next;
+    }
+    co_return Ok{};
+}
+
+// So that what df shows while servers are away is not much older.
+Task<> Vfs::keepSpaceKnown() {
+    for (bool stopped = false; !stopped;) {
+        (void)co_await freeSpace.learn();
+        auto next = stop_.wait(clock, kSpaceEvery);
+        stopped = co_await next;
+    }
+    co_return Ok{};
+}
+
+Task<> Vfs::finish(std::shared_ptr<Event> done) {
+    stop_.set();
+    client.metadata.locks().setLeaseEnds({});
+    client.folds.stop();
+    client.spaceWait.stop();
+    auto told = accessTimes.done().wait(clock, kAccessTimesGrace);
+    (void)co_await told;
+    // What still asks does so for callers that have gone, or lets go of something: once more, and no longer.
+    client.metadata.watches().stop();
+    client.metadata.leases().stop();
+    client.metadata.caller().end();
+    client.services.end();
+    (void)co_await tasks_.all();
+    done->set();
+    co_return Ok{};
+}
+
+void Vfs::locksLost(const std::vector<InodeId>& inodes) {
+    std::set<InodeId> written;
+    for (const NodePtr& node : nodes.all())
+        if (node->content && node->content->dirty()) written.insert(node->id);
+    // What was written under them is refused when it is committed (publishLocked).
+    for (const InodeId inode : inodes)
+        if (!written.contains(inode)) client.metadata.locks().gaveUp(inode);
+}
+
+} // namespace skua::vfs
