@@ -3,7 +3,7 @@
 tests/ with mypy. Older files are not checked.
 
     tests/new_files.py          those that differ from the branch main, as `make lint` does before each commit
-    tests/new_files.py --all    those that have changed since commit 7e53f22, but for unit tests, as the tree suite of `make test` does
+    tests/new_files.py --all    those that have changed since commit CHECKED, but for unit tests, as the tree suite of `make test` does
 
 Prints path:line: complaint; exit 1 if there is any. What was found fine is not checked again until it changes: build/checked has
 an empty file for it, named by a hash. Headers are checked where a new source includes them.
@@ -15,7 +15,7 @@ sys.path.insert(0, f"{ROOT}/tools")
 import join
 
 FIRST = "7b0b4ae"
-CHECKED = "dc7360b"     # everything was fine there; what has not changed since is not checked again
+CHECKED = "61d4d6c"     # everything was fine there; what has not changed since is not checked again
 TIDY = """bugprone-use-after-move bugprone-dangling-handle bugprone-infinite-loop bugprone-unused-raii bugprone-inaccurate-erase
 bugprone-undefined-memory-manipulation bugprone-suspicious-memset-usage bugprone-string-constructor bugprone-swapped-arguments
 bugprone-return-const-ref-from-parameter bugprone-integer-division bugprone-too-small-loop-variable bugprone-terminating-continue
