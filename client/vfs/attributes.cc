@@ -92,7 +92,7 @@ Task<Result<>> applyChange(Vfs& vfs, const Call& call, NodePtr node, AttributeCh
     if (chown) { CO_TRY_OK(co_await vfs.attributes.refresh(node)); }
     if (change.size && call.takesPrivileges() && !chown) { CO_TRY_OK(co_await dropPrivileges(vfs, node, call.caller())); }
     const shard::SetAttr set = requestOf(vfs, change, *node, call.caller());
-    if (change.size && !node->directory()) {
+    if (change.size) {
         if (file != 0 && hasLostLock(vfs, *node, {file, call.pid(), true}))
             co_return Error(Code::LockLost, "this program's lock was lost");
         node->handles++; // so that its content stays
@@ -246,6 +246,8 @@ Task<Result<>> dropPrivileges(Vfs& vfs, NodePtr node, Caller caller) {
 }
 
 Task<Result<>> changeAttributes(Vfs& vfs, Call& call, NodePtr node, AttributeChange change, u64 file) {
+    if (change.size && node->directory()) co_return Error(Code::IsDirectory, node->name);
+    if (change.size && !node->id.isFile()) co_return Error(Code::Invalid, node->name + " is not a regular file");
     Result<> done = Ok{};
     const LockUser user{file, call.pid()};
     if (!change.size) done = co_await checkNamesUnlessOpen(vfs, call, node);
