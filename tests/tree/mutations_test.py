@@ -6,7 +6,7 @@ from pathlib import Path
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import ROOT, main, promise
 from sim import mutations
-from unit import group_mutations
+from unit.raft import group_mutations
 
 
 @promise
