@@ -1,5 +1,5 @@
 // Holds: somebody has this inode or content open, so it is not purged within 30 minutes of age. A mount holds a directory while
-// it writes a new file there; other clients cannot remove the directory meanwhile (fuse/directory_holds.h).
+// it writes a new file there; other clients cannot remove the directory meanwhile (client/vfs/commit/directory_holds.h).
 #pragma once
 
 #include "shard/context.h"
