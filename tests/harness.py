@@ -2,20 +2,25 @@
 
     @promise
     def what_is_promised(): ...          # raise or assert to fail; raise Skip("why") to skip
-    main()                               # runs all, or those named on the command line
+    main()                               # runs all, or those named on the command line; --list names them
 
     with Cluster(disks=8) as c:          # `skua cluster up` in a directory of its own; down and gone afterwards
         c.skua("put", "/a", input=b"x")  # runs build/.../skua with this cluster's configuration
         m = c.mount()                    # a mounted path; unmounted by down
 
-Nothing sleeps for a fixed time: wait_for(condition, seconds) polls.
+`make test` runs each promise in a process of its own, beside many others. If the promises of a file share a cluster, the file ends
+with main(together=True).
+
+Nothing sleeps for a fixed time: wait_for(condition, seconds) polls. Every time limit goes through limit(), so that a slow or busy
+machine fails no test of `make test`.
 """
-import copy, json, os, shutil, signal, subprocess, sys, tempfile, time, traceback
+import contextlib, copy, json, os, shutil, signal, subprocess, sys, tempfile, time, traceback
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ.get("SKUA_BUILD") or os.path.join(ROOT, "build/release")
 OWN_PROC = ("unshare", "--pid", "--fork", "--mount-proc")     # a client that runs under this shares no memory with block servers
 LONG = bool(os.environ.get("SKUA_LONG"))
+SLACK = float(os.environ.get("SKUA_SLACK") or 0)             # seconds; see limit()
 _promises = []
 if signal.getsignal(signal.SIGINT) == signal.SIG_IGN:  # as in `make test &` of a script: what we start would never hear it
     signal.signal(signal.SIGINT, signal.default_int_handler)
@@ -31,8 +36,21 @@ def promise(f):
     return f
 
 
-def main():
+def slow(f):
+    """Marks a promise that waits for half a minute or more. `make test` starts these first."""
+    f.slow = True
+    return f
+
+
+def main(together=False):
+    """tests/run.py finds `together=True` in the text of the file."""
     wanted = sys.argv[1:]
+    if wanted == ["--list"]:
+        for f in _promises:
+            print(f.__name__, "slow" if hasattr(f, "slow") else "")
+        return
+    if unknown := set(wanted) - {f.__name__ for f in _promises}:
+        sys.exit(f"{sys.argv[0]} has no promise {', '.join(sorted(unknown))}; --list names them")
     failed = 0
     for f in _promises:
         if wanted and f.__name__ not in wanted:
@@ -52,21 +70,45 @@ def main():
     sys.exit(1 if failed else 0)
 
 
+def limit(seconds):
+    """A time limit that an idle machine keeps. It holds as written in `make test-long`, and for a test that is started by hand.
+    `make test` adds so much that the limit only ends a test that hangs."""
+    return seconds + SLACK
+
+
+@contextlib.contextmanager
+def within(seconds, what):
+    started = time.monotonic()
+    yield
+    took = time.monotonic() - started
+    assert took < limit(seconds), f"{what} took {took:.1f} s"
+
+
 def wait_for(condition, seconds=30, what="the condition"):
-    """Polls until condition() is true; its last value is returned."""
-    end = time.monotonic() + seconds
+    """Polls until condition() is true; its last value is returned. Most conditions start a program, so long waits poll less often."""
+    started = time.monotonic()
     while True:
         value = condition()
         if value:
             return value
-        if time.monotonic() > end:
-            raise AssertionError(f"{what} did not come within {seconds} s")
-        time.sleep(0.05)
+        waited = time.monotonic() - started
+        if waited > limit(seconds):
+            raise AssertionError(f"{what} did not come within {limit(seconds):.0f} s")
+        time.sleep(min(0.05 + waited / 10, 0.5))
+
+
+def hangs(seconds, *command, input=b"", env=None):
+    """Whether the program is still running after that time. It is killed then."""
+    try:
+        subprocess.run(command, input=input, capture_output=True, timeout=seconds, env=env)
+        return False
+    except subprocess.TimeoutExpired:
+        return True
 
 
 def run(*command, input=None, check=True, timeout=120, cwd=None, env=None):
     """Runs a program; returns CompletedProcess with bytes. A failure shows both streams."""
-    done = subprocess.run(command, input=input, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=timeout, cwd=cwd, env=env)
+    done = subprocess.run(command, input=input, stdout=subprocess.PIPE, stderr=subprocess.PIPE, timeout=limit(timeout), cwd=cwd, env=env)
     if check and done.returncode != 0:
         raise AssertionError(f"{' '.join(map(str, command))} ended {done.returncode}\n{done.stdout.decode(errors='replace')[-2000:]}"
                              f"\n{done.stderr.decode(errors='replace')[-3000:]}")

@@ -5,14 +5,10 @@ A GoogleTest binary counts its cases; any other program counts its lines "ok NAM
 "skip NAME: why". A program that ends badly without a FAIL line counts as one failure. Everything a failed
 program printed is shown. Each program has a line when it ends, so lines of suites that run side by side mix.
 
-What runs beside what (not with --long nor --sanitized: there one suite runs after the other):
-  first   tree and unit, short programs, as many at once as there are processors (4 at most)
-  then    those who compute, sim, model and fuzz: one after the other, each has a process for each of two
-          processors, with less right to them (nice)
-  beside  those who wait most of their time, cluster and posix: one more at once than there are processors, 5 at most;
-          then as many as processors of AMONG_THEMSELVES in the same way, and one by one those of ALONE, who measure how long things take
+Tests with real processes wait for most of their time, and the other suites compute. So both kinds run side by side, and each
+promise of a Python test is a job of its own. With --long or --sanitized, one suite runs after the other, file by file.
 """
-import argparse, concurrent.futures, glob, json, os, re, subprocess, sys, tempfile, threading, time
+import argparse, collections, concurrent.futures, glob, json, os, random, re, subprocess, sys, tempfile, threading, time
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
@@ -23,6 +19,7 @@ args = parser.parse_args()
 root = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 os.chdir(root)
 env = dict(os.environ, SKUA_BUILD=os.path.abspath(args.build), SKUA_LONG="1" if args.long else "",
+           SKUA_SLACK="" if args.long else "120",       # see limit() in harness.py
            ASAN_OPTIONS="detect_leaks=0:" + os.environ.get("ASAN_OPTIONS", ""),
            # block_store_test forks to be killed; the child has threads of its own.
            TSAN_OPTIONS="die_after_fork=0:suppressions=%s/tests/tsan.supp:" % root + os.environ.get("TSAN_OPTIONS", ""))
@@ -70,8 +67,9 @@ def run(name, command, limit_s):
     return out
 
 
-# Slow, and they rarely fail.
-ONLY_LONG = ["tests/cluster/" + name for name in ("cuts_test.py", "kills_test.py", "start_test.py", "systemd_test.py")]
+# They measure how fast processes start, or boot a whole system.
+ONLY_LONG = ["tests/cluster/" + name for name in ("start_test.py", "systemd_test.py")]
+Job = collections.namedtuple("Job", "suite name command limit_s")
 
 
 def python(pattern):
@@ -83,27 +81,22 @@ def build(*parts):
 
 
 slow = 8 if args.sanitized else 1
-side_by_side = not args.sanitized and not args.long
-few = max(1, min(4, os.cpu_count() or 1))
-AMONG_THEMSELVES = ["tests/cluster/" + name for name in ("full_disk_test.py", "full_test.py", "hard_mount_test.py")]
-ALONE = ["tests/cluster/" + name for name in ("admission_test.py", "away_test.py", "failover_test.py", "slept_test.py")]
-# They start first, so that none of them runs alone at the end.
-LONGEST = ("space_test.py", "sharing_test.py", "full_test.py")
-# name: (when it runs, how many of its programs at once, seconds each may take, programs)
+cores = max(1, min(4, len(os.sched_getaffinity(0))))
+# name: (how many of its programs run at once if the suite runs by itself, seconds each may take, programs)
 suites = {
-    "tree": ("first", 2, 600, python("tests/tree/*_test.py")),
-    "unit": ("first", 2, 300 * slow, [(os.path.basename(p), [os.path.abspath(p)]) for p in sorted(glob.glob(build("tests/unit/*_test")))]),
-    "sim": ("computes", 2, 7200 if args.long else 1500 * slow, python("tests/sim/*_test.py")),
-    "mutations": ("computes", 1, 6 * 3600, python("tests/sim/mutations.py") if args.long else []),
+    "tree": (2, 900, python("tests/tree/*_test.py")),
+    "unit": (2, 600 * slow, [(os.path.basename(p), [os.path.abspath(p)]) for p in sorted(glob.glob(build("tests/unit/*_test")))]),
+    "sim": (2, 7200 if args.long else 2400 * slow, python("tests/sim/*_test.py")),
+    "mutations": (1, 6 * 3600, python("tests/sim/mutations.py") if args.long else []),
     # They search the models, not this tree's programs: nothing but a change of a model can fail them.
-    "model": ("computes", 1, 7200 if args.long else 900, python("tests/model/*_test.py") if args.long or "model" in args.suites else []),
-    "fuzz": ("computes", 2, 3600 if args.long else 240, [] if args.sanitized else python("tests/fuzz/*_test.py")),
-    "cluster": ("waits", 1, 7200 if args.long else 600 * slow, python("tests/cluster/*_test.py") + (python("tests/cluster/*_long.py") if args.long else [])),
-    "upgrade": ("waits", 1, 4 * 3600, python("tests/upgrade/*_test.py") if args.long else []),
-    "posix": ("waits", 1, 3600 if args.long else 900 * slow, python("tests/posix/*_test.py")),
+    "model": (1, 7200 if args.long else 2400, python("tests/model/*_test.py") if args.long or "model" in args.suites else []),
+    "fuzz": (2, 3600 if args.long else 2400, [] if args.sanitized else python("tests/fuzz/*_test.py")),
+    "cluster": (1, 7200 if args.long else 1200 * slow, python("tests/cluster/*_test.py") + (python("tests/cluster/*_long.py") if args.long else [])),
+    "upgrade": (1, 4 * 3600, python("tests/upgrade/*_test.py") if args.long else []),
+    "posix": (1, 3600 if args.long else 1200 * slow, python("tests/posix/*_test.py")),
 }
 chosen = args.suites.replace(",", " ").split() if args.suites else list(suites)
-totals = [0, 0, 0]
+totals, failures = [0, 0, 0], []
 telling = threading.Lock()
 
 
@@ -111,40 +104,61 @@ def tell(suite, out):
     with telling:
         for i, n in enumerate((out.passed, out.failed, out.skipped)):
             totals[i] += n
-        print(f"{suite:8} {out.name:45} {out.passed:4} passed {out.failed:3} failed"
-              + (f" {out.skipped:3} skipped" if out.skipped else "") + f"  {out.seconds:6.1f} s", flush=True)
+        print(f"{suite:8}{out.passed:4} passed {out.failed:3} failed {out.seconds:6.1f} s  {out.name}"
+              + (f", {out.skipped} skipped" if out.skipped else ""), flush=True)
         if out.failed:
             print("\n".join("    " + line for line in out.output.splitlines()[-200:]), flush=True)
+            failures.append(out.name)
         for line in re.findall(r"^skip .*", out.output, re.M):
             print("    " + line, flush=True)
 
 
-def run_all(work, at_once):
-    """work: (suite, name, command, limit_s) each; tells of each as it ends."""
+def run_all(jobs, at_once):
+    """Tells of each job as it ends."""
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         # Not raised in a thread that nobody asks: a program that was not counted would look like one that passed.
-        for done in [pool.submit(lambda w=w: tell(w[0], run(*w[1:]))) for w in work]:
+        for done in [pool.submit(lambda j=j: tell(j.suite, run(j.name, j.command, j.limit_s))) for j in jobs]:
             done.result()
 
 
-def work_of(when, among=chosen):
-    return [(suite, name, command, suites[suite][2]) for suite in among if suites[suite][0] == when for name, command in suites[suite][3]]
+def jobs_of(*names):
+    return [Job(suite, name, command, suites[suite][1]) for suite in names if suite in chosen for name, command in suites[suite][2]]
+
+
+def single_promises(jobs):
+    """A job for each promise, unless those of a file share a cluster. The slow ones come first, so that none runs alone at the end."""
+    first, rest = [], []
+    for job in jobs:
+        with open(job.name) as f:
+            together = "main(together=True)" in f.read()
+        listed = None if together else subprocess.run([*job.command, "--list"], env=env, capture_output=True, text=True)
+        if not listed or listed.returncode != 0 or not listed.stdout:       # a broken file fails when it runs
+            first.append(job)
+            continue
+        for name, *marks in map(str.split, listed.stdout.splitlines()):
+            (first if marks else rest).append(job._replace(name=f"{job.name} {name}", command=[*job.command, name]))
+    # The promises of one file often need the same, such as gigabytes on the disk, so they should not run at the same time.
+    random.Random(1).shuffle(rest)
+    return sorted(first, key=lambda job: "package_test" not in job.name) + rest
+
+
+def yielding(job):
+    """The job takes only the processor time that others leave. Linux shares it out among sessions first, and each job has its own."""
+    return job._replace(command=["sh", "-c", '(echo 10 > /proc/self/autogroup) 2> /dev/null; exec nice -n 10 "$@"', "sh", *job.command])
 
 
 started = time.monotonic()
-if side_by_side:
-    run_all(work_of("first"), few)
-    computing = [(suite, name, ["nice", "-n", "5", *command], limit_s) for suite, name, command, limit_s in work_of("computes")]
-    waiting = sorted(work_of("waits"), key=lambda w: os.path.basename(w[1]) not in LONGEST)
-    with concurrent.futures.ThreadPoolExecutor(2) as lanes:
-        beside = lanes.submit(run_all, computing, 1)
-        run_all([w for w in waiting if w[1] not in ALONE + AMONG_THEMSELVES], few + 1)
-        run_all([w for w in waiting if w[1] in AMONG_THEMSELVES], few)
-        run_all([w for w in waiting if w[1] in ALONE], 1)
-        beside.result()
-else:
+if args.sanitized or args.long:
     for suite in chosen:
-        run_all(work_of(suites[suite][0], [suite]), suites[suite][1])
+        run_all(jobs_of(suite), suites[suite][0])
+else:
+    with concurrent.futures.ThreadPoolExecutor(3) as lanes:
+        for lane in [lanes.submit(run_all, map(yielding, jobs_of("sim", "fuzz", "model", "tree")), 2),
+                     lanes.submit(run_all, jobs_of("unit"), cores),
+                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 6 * cores)]:
+            lane.result()
+for name in failures:
+    print(f"failed: {name}")
 print(f"in {time.monotonic() - started:.0f} s")
 print(f"{totals[0]} passed, {totals[1]} failed" + (f", {totals[2]} skipped" if totals[2] else ""), flush=True)
 sys.exit(1 if totals[1] or totals[0] == 0 else 0)

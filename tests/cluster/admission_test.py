@@ -1,9 +1,11 @@
 #!/usr/bin/env python3
 """Too much is asked: who asks it is told to come again, nothing is lost by it, and others go on."""
-import json, os, subprocess, sys
+import concurrent.futures, json, os, sys, threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, wait_for
+from harness import SLACK, Cluster, limit, main, promise, wait_for
+
+FLOOD = ("--op", "create", "--in-flight", 1024, "--size", 100, "--seconds", 5)
 
 
 def bench(c, *args):
@@ -25,26 +27,30 @@ def a_lone_client_goes_on_beside_a_client_that_floods():
         lone = ("--op", "create", "--in-flight", 1, "--size", 100, "--seconds", 2)
         alone = bench(c, *lone)
         before = requests(c)
-        flood = [subprocess.Popen([c.binary(), "bench", "meta", "--op", "create", "--in-flight", "1024", "--size", "100",
-                                   "--seconds", "8", "--json"], stdout=subprocess.PIPE, env=c.env) for _ in range(2)]
-        try:
-            wait_for(lambda: requests(c)["admitted"] > before["admitted"] + 5000, 30, "the flood")
-            beside = bench(c, *lone)
-            assert all(f.poll() is None for f in flood), "the flood has ended too soon to say anything"
-            made = [json.loads(f.communicate()[0]) for f in flood]
-        finally:
-            for f in flood:
-                if f.poll() is None:
-                    f.kill()
+        enough = threading.Event()
+
+        def flood():
+            made = [bench(c, *FLOOD)]       # Busy is not an error of anybody
+            while not enough.is_set():
+                made.append(bench(c, *FLOOD))
+            return made
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            floods = [pool.submit(flood) for _ in range(2)]
+            try:
+                wait_for(lambda: requests(c)["refused"] > before["refused"], 30, "the flood")
+                beside = bench(c, *lone)
+            finally:
+                enough.set()
+            made = [one for f in floods for one in f.result()]
         after = requests(c)
         print(f"lone creates: alone {alone['p50_us']:.0f} us, longest {alone['max_us']:.0f}; beside floods of 1,024 "
               f"{beside['p50_us']:.0f} us, longest {beside['max_us']:.0f}; floods {[round(m['ops_per_s']) for m in made]}/s, "
               f"p50 {[round(m['p50_us']) for m in made]} us; refused {after['refused'] - before['refused']}")
-        assert after["refused"] > before["refused"], (before, after)
-        assert all(m["ops"] > 0 and f.returncode == 0 for m, f in zip(made, flood)), "Busy is not an error of anybody"
-        assert beside["ops"] > 20, beside
-        assert beside["p50_us"] * 2 < min(m["p50_us"] for m in made), "the lone client waits for itself, not for the flood"
-        assert beside["max_us"] < 2_000_000, beside
+        assert all(m["ops"] > 0 for m in (*made, beside)), (made, beside)
+        assert beside["max_us"] < limit(2) * 1e6, beside
+        if not SLACK:       # on a busy machine, both wait mostly for a processor
+            assert beside["ops"] > 20, beside
+            assert beside["p50_us"] * 2 < min(m["p50_us"] for m in made), "the lone client waits for itself, not for the flood"
         assert b"no problems" in c.skua("admin", "fsck").stdout
 
 

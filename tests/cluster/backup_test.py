@@ -2,7 +2,7 @@
 """The metadata comes back from a backup that was made while clients worked; the disks keep their blocks."""
 import glob, json, os, subprocess, sys, threading, time
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, main, promise, slow, wait_for
 from lost_metadata import lose_all_metadata, metadata_servers
 
 
@@ -47,6 +47,7 @@ def inode(c, path):
 
 
 @promise
+@slow
 def a_backup_under_load_is_restored_into_empty_servers_and_nothing_is_erased_before_an_administrator_confirms():
     with Cluster(disks=6, shards=4, replicas=1) as c:
         large = os.urandom(300_000)
@@ -108,6 +109,7 @@ def a_backup_under_load_is_restored_into_empty_servers_and_nothing_is_erased_bef
 
 
 @promise
+@slow
 def three_replicas_are_restored_by_the_same_command_which_can_be_repeated():
     with Cluster(disks=3, shards=2, replicas=3) as c:
         for i in range(20):

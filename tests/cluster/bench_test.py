@@ -4,7 +4,7 @@ import json, os, signal, subprocess, sys, tempfile
 from xml.etree import ElementTree
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import BUILD, Cluster, main, promise, run, wait_for
+from harness import BUILD, Cluster, limit, main, promise, run, wait_for
 
 SHORT = ("--mib", "16", "--seconds", "0.05")
 
@@ -59,7 +59,7 @@ def an_interrupted_bench_io_removes_its_files():
         try:
             wait_for(lambda: b"stream-0" in c.skua("find", "/").stdout, 60, "the benchmark's file")
             bench.send_signal(signal.SIGINT)
-            assert bench.wait(30) == 130
+            assert bench.wait(limit(30)) == 130
         finally:
             bench.kill()
         assert b".bench" not in c.skua("find", "/").stdout

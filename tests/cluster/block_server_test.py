@@ -3,7 +3,7 @@
 import atexit, contextlib, functools, os, signal, socket, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, main, promise, run, wait_for
+from harness import Cluster, Skip, limit, main, promise, run, wait_for
 from own_server import BlockServer, new_disk
 
 
@@ -85,7 +85,7 @@ def disks_that_hang_stop_no_other_disk_even_across_a_restart():
             second.wait_for_log("registered name=")
             wait_for(lambda: c.skua("cat", "/during", check=False).stdout == data, 60, "the file from the healthy disk")
             assert second.get("/healthz")[0] == 503, "the first server has given up the monitor port"
-        assert first.process.wait(60) == 0
+        assert first.process.wait(limit(60)) == 0
         second.wait_for_log("opened dir=" + hanging[-1] + " service")
         wait_for_disks(c, second, 6)
 
@@ -112,7 +112,7 @@ def a_server_ends_if_all_its_disks_belong_to_another_cluster():
     c, _ = shared()
     run(c.binary("skua-blocks"), "format", "--cluster", "0123456789abcdef", "--capacity", "200M", f"{c.scratch}/foreign")
     with BlockServer(c, [f"{c.scratch}/foreign"]) as server:
-        assert server.process.wait(60) == 1 and "belongs to cluster 0123456789abcdef" in server.log()
+        assert server.process.wait(limit(60)) == 1 and "belongs to cluster 0123456789abcdef" in server.log()
 
 
 @promise
@@ -184,4 +184,4 @@ def a_second_metadata_server_is_refused():
     c.skua("mkdir", "/still-served")
 
 
-main()
+main(together=True)

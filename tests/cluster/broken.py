@@ -1,12 +1,12 @@
 """For tests of mounts: a cluster of which too many disks are away."""
-import os, random, sys, time
+import os, random, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, require_mount
 
 MIB = 1 << 20
 BYTES = random.Random(1).randbytes(16 * MIB)
-AWAY = (1, 3, 4, 6, 7)  # of 8, with 4 + 2: nothing can be read or written. The registry declares them dead after 30 s
+AWAY = (1, 3, 4, 6, 7)  # of 8, with 4 + 2: nothing can be read or written
 
 
 class Broken:
@@ -14,7 +14,7 @@ class Broken:
 
     def __init__(self, *options):
         require_mount()
-        self.c = Cluster(disks=8, shards=2)
+        self.c = Cluster(disks=8, shards=2, options=("--set", "dead_after=1h"))
         try:
             self.m = self.c.mount(*options)
             for i in range(3):
@@ -27,7 +27,6 @@ class Broken:
     def take_away(self):
         for i in AWAY:
             self.c.kill(f"blocks-{i}")
-        self.since = time.monotonic()
 
     def bring_back(self):
         for i in AWAY:

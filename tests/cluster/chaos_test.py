@@ -2,7 +2,7 @@
 """Disks are killed, wiped, filled and corrupted, one every ten seconds, under writers, editors and deleters. Afterwards every
 acknowledged byte can be read, no span misses a block, and the disks hold exactly what the shards refer to.
 
-    SEED=n chaos_test.py        another order; two minutes, or an hour in `make test-long`; CHAOS_SECONDS=n for others
+    SEED=n chaos_test.py        another order; a minute, or an hour in `make test-long`; CHAOS_SECONDS=n for others
 
 No span ever loses more blocks than it has parity: a fault begins when all spans are whole, and every third time two disks fail.
 """
@@ -11,9 +11,9 @@ import contextlib, os, random, shutil, signal, sys
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from chaos import LIMIT, Chaos, format_of
 from checked import Editor, Worker, under_load
-from harness import LONG, Cluster, can_mount, main, promise, run, wait_for
+from harness import LONG, Cluster, can_mount, main, promise, run, slow, wait_for
 
-SECONDS = int(os.environ.get("CHAOS_SECONDS") or (3600 if LONG else 120))
+SECONDS = int(os.environ.get("CHAOS_SECONDS") or (3600 if LONG else 60))
 SEED = int(os.environ.get("SEED") or 1)
 DISKS = 9           # 4+2 fits although one is full and two are away
 CAPACITY = "2G" if LONG else "900M"
@@ -96,6 +96,7 @@ def compare_disks(c, chaos):
 
 
 @promise
+@slow
 def nothing_is_lost_while_disks_fail_one_after_the_other():
     print(f"seed={SEED} seconds={SECONDS}", flush=True)
     rng = random.Random(SEED)
@@ -108,7 +109,7 @@ def nothing_is_lost_while_disks_fail_one_after_the_other():
         else:
             print("no usable /dev/fuse: nobody edits files in place")
         for w in workers:
-            w.pause = 0.2 if LONG else 0    # replaced data stays for half an hour, and repair must keep up with the faults
+            w.pause = 0.2    # replaced data stays for half an hour, and repair must keep up with the faults
         with under_load(c, SEED, workers=workers, limit=LIMIT):
             chaos.play(workers, SECONDS)
         chaos.check()

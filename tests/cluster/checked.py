@@ -9,9 +9,10 @@ what was acknowledged is read back at once, too. Editor does the same by editing
 """
 import contextlib, os, random, shutil, subprocess, tempfile, threading, time
 
-from harness import wait_for
+from harness import LONG, wait_for
 
 CLIENTS = 16
+PAUSE = 0.0 if LONG else 0.5    # most faults last as long as a timer, and clients that never pause would take all processors meanwhile
 
 
 class Worker(threading.Thread):
@@ -180,10 +181,14 @@ def check_all(c, workers):
 
 
 @contextlib.contextmanager
-def under_load(c, seed=0, known=None, over=True, workers=None, limit=60):
+def under_load(c, seed=0, known=None, over=True, workers=None, limit=60, pause=PAUSE):
     """Workers at work, which must get on after what is done meanwhile; then check_all(). `known`: of each, from an earlier time.
-    `over`: the cluster is to be healthy by then. `workers`: others than CLIENTS of the usual ones. `limit`: seconds for each wait."""
-    workers = workers or [Worker(c, n, known and known[n]) for n in range(CLIENTS)]
+    `over`: the cluster is to be healthy by then. `workers`: others than CLIENTS of the usual ones. `limit`: seconds for each wait.
+    `pause`: of the usual workers, before each operation."""
+    if not workers:
+        workers = [Worker(c, n, known and known[n]) for n in range(CLIENTS)]
+        for w in workers:
+            w.pause = pause
     if not any(w.known for w in workers):
         c.skua("mkdir", *[w.dir for w in workers])
     for w in workers:

@@ -3,7 +3,7 @@
 import fcntl, json, os, random, shutil, signal, stat, subprocess, sys, tempfile, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, run, wait_for
+from harness import Cluster, limit, main, promise, run, wait_for
 
 shared = None
 
@@ -268,7 +268,7 @@ def an_interrupted_copy_leaves_no_name_and_ends_130():
     reading.stdin.write(b"half of it" * 100_000)
     reading.stdin.flush()
     reading.send_signal(signal.SIGINT)
-    assert reading.wait(20) == 130
+    assert reading.wait(limit(20)) == 130
     assert c.skua("stat", "/interrupted", check=False).returncode == 1
     big = write(os.path.join(here, "big"), os.urandom(64 << 20))
     c.skua("cp", big, "skua:/big")
@@ -278,7 +278,7 @@ def an_interrupted_copy_leaves_no_name_and_ends_130():
         while copying.poll() is None and not [n for n in os.listdir(here) if n.startswith(".out.skua-")]:
             pass
         copying.send_signal(signal.SIGINT)
-        if copying.wait(20) == 130:
+        if copying.wait(limit(20)) == 130:
             break
     assert copying.returncode == 130
     assert not [n for n in os.listdir(here) if ".skua-" in n], os.listdir(here)
@@ -392,7 +392,7 @@ def man_pages_and_completion_are_made():
 
 
 try:
-    main()
+    main(together=True)
 finally:
     if shared is not None:
         shared.close()

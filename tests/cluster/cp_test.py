@@ -3,7 +3,7 @@
 import json, os, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise
+from harness import Cluster, limit, main, promise
 
 c = Cluster(disks=6, shards=4)
 
@@ -69,7 +69,7 @@ def a_file_that_shrinks_while_it_is_copied_is_whole_or_not_there():
     write(path, os.urandom(1 << 20) * 256)
     copy = subprocess.Popen([c.binary(), "cp", path, "skua:/shrinks"], env=c.env, stderr=subprocess.PIPE)
     os.truncate(path, 5 << 20)
-    said = copy.communicate(timeout=60)[1]
+    said = copy.communicate(timeout=limit(60))[1]
     there = c.skua("stat", "--json", "/shrinks", check=False)
     if copy.returncode == 0:
         assert json.loads(there.stdout)["size"] in (5 << 20, 256 << 20), there.stdout
@@ -114,6 +114,6 @@ def tree_draws_a_screen_unless_asked_for_more():
 
 
 try:
-    main()
+    main(together=True)
 finally:
     c.close()

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """A third of the metadata servers is cut off by the network, both ways and one way, and joined again, while clients work:
 leaders move, clients go on within seconds, nobody reads what is old, nothing acknowledged is lost, all converge."""
-import contextlib, os, subprocess, sys, time
+import contextlib, os, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from checked import under_load
-from harness import LONG, Cluster, main, promise, wait_for
+from harness import LONG, Cluster, limit, main, promise, slow, wait_for
 from two_nets import TwoNets
 
 ROUNDS = 10 if LONG else 1
@@ -42,6 +42,7 @@ def lead_far(c):
 
 
 @promise
+@slow
 def a_third_is_cut_off_in_every_way_and_nobody_loses_or_waits_long():
     nets = TwoNets()
     with Cluster(disks=6, shards=2, replicas=3) as c:
@@ -61,11 +62,8 @@ def a_third_is_cut_off_in_every_way_and_nobody_loses_or_waits_long():
                     c.skua("mkdir", f"/cut-{i}-{number}")       # the coordinator
                     made = time.monotonic() - started
                     # Who is on the wrong side gets no answer, or the new one: never what was true before.
-                    try:
-                        got = nets.far(c.binary(), "cat", "/seen", env=c.env, check=False, timeout=3).stdout
-                        assert got in (b"", new), f"{what}: read {got} after {new} was acknowledged"
-                    except subprocess.TimeoutExpired:
-                        pass
+                    got = nets.far("timeout", "-s", "KILL", "3", c.binary(), "cat", "/seen", env=c.env, check=False).stdout
+                    assert got in (b"", new), f"{what}: read {got} after {new} was acknowledged"
                     before = [w.done for w in workers]
                     wait_for(lambda: all(w.done > b for w, b in zip(workers, before)), 60, "work on this side")
                     wait_for(lambda: all(leader and not leader.endswith("-2") for leader in leaders(c).values()), 15,
@@ -75,7 +73,7 @@ def a_third_is_cut_off_in_every_way_and_nobody_loses_or_waits_long():
                     settled(c)
                     print(f"{what}: cut to written {wrote:.1f} s, to mkdir {made:.1f} s; joined to all in step "
                           f"{time.monotonic() - joined:.1f} s", flush=True)
-                    assert made < 10, f"{what}: {wrote:.1f} s and {made:.1f} s"
+                    assert made < limit(10), f"{what}: {wrote:.1f} s and {made:.1f} s"
                     assert b"no problems" in c.skua("admin", "fsck").stdout
         settled(c)
         # The far side has all of it: with one of the others away it is in every majority.

@@ -3,7 +3,7 @@ machines of its own."""
 import hmac, json, os, re, shutil, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import BUILD, ROOT, main, promise, run, wait_for
+from harness import BUILD, ROOT, main, promise, run, slow, wait_for
 from machines import Machines
 
 
@@ -33,6 +33,7 @@ def all_copies(cluster):
 
 
 @promise
+@slow
 def the_manuals_commands_make_a_cluster_of_three_machines():
     with Machines(3) as all:
         first = all[0]

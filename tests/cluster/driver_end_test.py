@@ -3,7 +3,7 @@
 import contextlib, glob, os, resource, signal, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, driver, main, promise, require_mount, run, wait_for
+from harness import Cluster, Skip, driver, limit, main, promise, require_mount, run, wait_for
 
 
 def read(path):
@@ -59,7 +59,7 @@ def a_driver_that_is_stopped_during_an_invalidation_ends_with_its_programs():
             os.kill(pid, sign)
         for (name, _, _, pid, _), reader in zip(cases, readers):
             wait_for(lambda pid=pid: not threads(pid), 30, f"the end of the driver ({name})")
-            assert reader.wait(30) == 1, name
+            assert reader.wait(limit(30)) == 1, name
         wait_for(lambda: not any(map(threads, children)), 30, "the end of the guards")
 
 

@@ -3,7 +3,7 @@
 import json, os, socket, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, can_mount, main, promise, wait_for
+from harness import Cluster, can_mount, limit, main, promise, wait_for
 
 MIB = os.urandom(1 << 20)
 
@@ -66,15 +66,15 @@ def commands_and_mounts_go_on_when_the_registry_comes_back_at_another_port():
         for name in ("registry-0", "shard-0"):
             c.start(name)
         started = time.monotonic()
-        assert waiting.communicate(timeout=60)[0] == b"x"
+        assert waiting.communicate(timeout=limit(60))[0] == b"x"
         took = time.monotonic() - started
         print(f"the command went on after {took:.1f} s")
-        assert took < 15
+        assert took < limit(15)
         if mount:
-            assert subprocess.run(["cat", f"{mount}/f"], stdout=subprocess.PIPE, timeout=60).stdout == b"x"
+            assert subprocess.run(["cat", f"{mount}/f"], stdout=subprocess.PIPE, timeout=limit(60)).stdout == b"x"
             took = time.monotonic() - started
             print(f"the mount went on after {took:.1f} s")
-            assert took < 20
+            assert took < limit(20)
         wait_for(lambda: all(d["up"] for d in c.status()["disks"]), 20, "block services that found the registry")
         for s in taken:
             s.close()

@@ -4,7 +4,7 @@ import json, os, re, shutil, signal, statistics, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from groups import HOSTS, healthy, leader, settled
-from harness import LONG, Cluster, Skip, main, promise, wait_for
+from harness import LONG, Cluster, Skip, limit, main, promise, wait_for
 
 ROUNDS = 50 if LONG else 6
 
@@ -29,7 +29,7 @@ def a_leader_is_killed_and_writes_go_on_within_seconds():
             healthy(c)
         for kind, seconds in took.items():
             print(f"{kind}: killed to the next write, median {statistics.median(seconds):.2f} s, longest {max(seconds):.2f} s")
-            assert max(seconds) < 5, seconds
+            assert max(seconds) < limit(5), seconds
         names = {e["name"] for e in json.loads(c.skua("ls", "--json", "/").stdout)}
         assert len(names) == ROUNDS, names
         assert b"no problems" in c.skua("admin", "fsck").stdout
@@ -89,7 +89,7 @@ def a_leader_that_hangs_is_replaced_and_says_nothing_old_when_it_goes_on():
             c.skua("put", "/f", input=b"new")
             took = time.monotonic() - started
             print(f"stopped to the next write: {took:.2f} s")
-            assert took < 5
+            assert took < limit(5)
             assert c.skua("cat", "/f").stdout == b"new"
         finally:
             os.kill(pid, signal.SIGCONT)
@@ -116,7 +116,7 @@ def status_says_healthy_degraded_or_neither_and_ends_with_0_or_1():
         # A lease may still answer, and hints are seconds old.
         wait_for(lambda: c.status_text().startswith("NOT HEALTHY: "), 30, "NOT HEALTHY")
         started = time.monotonic()
-        assert c.status_text().startswith("NOT HEALTHY: ") and time.monotonic() - started < 10, "status waits for a group that is down"
+        assert c.status_text().startswith("NOT HEALTHY: ") and time.monotonic() - started < limit(10), "status waits for a group that is down"
         for name in ("shard-1", "shard-2"):
             c.start(name)
         healthy(c)

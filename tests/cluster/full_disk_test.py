@@ -5,7 +5,7 @@ import errno, os, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from checked import check_all, under_load
-from harness import Cluster, main, promise, run, wait_for
+from harness import Cluster, limit, main, promise, run, slow, wait_for
 from small_disk import SmallDisk
 
 
@@ -46,6 +46,7 @@ def check_tree(c, name, files):
 
 
 @promise
+@slow
 def a_full_disk_under_one_of_three_stops_nobody_and_it_comes_back_by_itself():
     with Cluster(disks=6, shards=1, replicas=3) as c:
         name = leader(c)
@@ -86,6 +87,7 @@ def a_full_disk_under_one_of_three_stops_nobody_and_it_comes_back_by_itself():
 
 
 @promise
+@slow
 def alone_on_a_full_disk_reads_and_deletes_go_on_and_writes_say_enospc():
     with Cluster(disks=6, shards=1) as c:
         with SmallDisk(c, "shard-0") as disk:
@@ -98,7 +100,7 @@ def alone_on_a_full_disk_reads_and_deletes_go_on_and_writes_say_enospc():
                 started = time.monotonic()
                 done = c.skua("put", "/d/f", input=b"x", check=False)
                 assert done.returncode != 0 and b"no space left" in done.stderr, done.stderr
-                assert time.monotonic() - started < 5
+                assert time.monotonic() - started < limit(5)
             check_tree(c, "tree", files)
             c.skua("rm", "/tree/0", "/tree/1")
             assert c.skua("cat", "/tree/0", check=False).returncode != 0
@@ -120,10 +122,11 @@ def alone_on_a_full_disk_reads_and_deletes_go_on_and_writes_say_enospc():
             wait_for(lambda: any(g["leader"] == "" for g in c.status()["groups"]), 15, "the registry's seeing that nobody leads")
             started = time.monotonic()
             assert "group shard 0: no leader" in c.status_text()
-            assert time.monotonic() - started < 5, "status waits for a group that nobody leads"
+            assert time.monotonic() - started < limit(5), "status waits for a group that nobody leads"
             disk.empty()
-            wait_for(lambda: any(s["name"] == "shard-0" and s["up"] and not s["low"] for s in c.status()["servers"]), 30, "room")
-            c.skua("put", "/d/f", input=b"x")
+            # The server reports room, takes its reserve and a new segment, and may then be short again until an old segment goes.
+            wait_for(lambda: c.skua("put", "/d/f", input=b"x", check=False).returncode == 0, 30, "room for a file")
+            wait_for(lambda: not low(c, "shard-0"), 30, "its saying so")
             assert c.skua("cat", "/d/f").stdout == b"x"
             assert len(c.skua("ls", "/tree").stdout.split()) == files - 3
             assert b"no problems" in c.skua("admin", "fsck").stdout

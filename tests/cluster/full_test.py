@@ -3,9 +3,10 @@
 import errno, json, os, random, signal, sqlite3, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, limit, main, promise, slow, wait_for
 
 SMALL = ["--set", "capacity=134217728"]  # the least that a disk may have
+NEVER_DEAD = ["--set", "dead_after=1h"]  # so that a missing disk is still only missing when a slow machine gets to ask
 MIB = 1 << 20
 BYTES = random.Random(1).randbytes(16 * MIB)
 
@@ -50,10 +51,10 @@ def full_disks_are_told_within_seconds_and_work_again_when_there_is_room():
         open(f"{m}/kept", "wb").write(b"k" * 300_000)
         files, wrong, slowest = fill(m)
         assert wrong == errno.ENOSPC, errno.errorcode[wrong]
-        assert slowest < 2, f"the first that had no room took {slowest:.1f} s"
+        assert slowest < limit(2), f"the first that had no room took {slowest:.1f} s"
         for i in range(3):
             wrong, slowest = store(f"{m}/later{i}")
-            assert wrong == errno.ENOSPC and slowest < 2, (wrong, slowest)
+            assert wrong == errno.ENOSPC and slowest < limit(2), (wrong, slowest)
         # A file of many spans: the writes themselves fail soon, not only close().
         started = time.monotonic()
         fd = os.open(f"{m}/long", os.O_CREAT | os.O_WRONLY)
@@ -67,7 +68,7 @@ def full_disks_are_told_within_seconds_and_work_again_when_there_is_room():
             os.close(fd)
         except OSError as e:
             assert e.errno == errno.ENOSPC, e
-        assert time.monotonic() - started < 5, time.monotonic() - started
+        assert time.monotonic() - started < limit(5), time.monotonic() - started
         # Nobody promises room that is not there.
         wait_for(lambda: json.loads(c.skua("df", "--json").stdout)["free_logical"] == 0, 15, "df saying that nothing fits")
         df = os.statvfs(m)
@@ -114,7 +115,8 @@ def whether_there_is_room_is_for_the_folders_own_policy_to_say():
             c.skua("admin", "set-up", "--disk", disk)
         wait_for(lambda: store(f"{m}/two/file", BYTES[:MIB])[0] == 0, 15, "a file in two copies")  # it had heard that four take none
         assert open(f"{m}/two/file", "rb").read() == BYTES[:MIB]
-        assert store(f"{m}/six")[0] == errno.ENOSPC
+        # Meanwhile, the two may have erased what the failed writes took: at most 16 MiB each, and this file needs 32.
+        assert store(f"{m}/six", BYTES * 8)[0] == errno.ENOSPC
 
 
 @promise
@@ -165,6 +167,7 @@ def a_file_that_outgrows_the_disks_keeps_all_that_was_written_unless_close_fails
 
 
 @promise
+@slow
 def what_an_aborted_write_took_is_free_again_soon():
     with Cluster(disks=6, shards=2, options=SMALL) as c:
         m = c.mount()
@@ -186,8 +189,9 @@ def what_an_aborted_write_took_is_free_again_soon():
 
 
 @promise
+@slow
 def too_many_lost_disks_are_named_and_waited_for_briefly():
-    with Cluster(disks=8, shards=2) as c:
+    with Cluster(disks=8, shards=2, options=NEVER_DEAD) as c:
         m = c.mount("-o", "soft,timeout=10")  # a hard one waits until they are back: hard_mount_test.py
         for i in range(3):
             c.skua("put", f"/f{i}", input=BYTES)
@@ -198,7 +202,7 @@ def too_many_lost_disks_are_named_and_waited_for_briefly():
             started = time.monotonic()
             done = c.skua("cat", f"/f{i}", check=False)
             took = time.monotonic() - started
-            assert took < 8, f"{took:.1f} s"
+            assert took < limit(8), f"{took:.1f} s"
             if done.returncode == 0:
                 assert done.stdout == BYTES
             else:
@@ -212,12 +216,12 @@ def too_many_lost_disks_are_named_and_waited_for_briefly():
                 raise AssertionError("read what the CLI cannot")
             except OSError as e:
                 assert e.errno == errno.EIO, e
-            assert time.monotonic() - started < 20, time.monotonic() - started
+            assert time.monotonic() - started < limit(20), time.monotonic() - started
         # Writing: too few answer, which is not the same as being full.
         started = time.monotonic()
         done = c.skua("put", "/new", input=BYTES, check=False)
         assert done.returncode == 1 and b"too few disks can be written" in done.stderr, done.stderr
-        assert b"no space" not in done.stderr and time.monotonic() - started < 12, done.stderr
+        assert b"no space" not in done.stderr and time.monotonic() - started < limit(12), done.stderr
         wrong, slowest = store(f"{m}/new2")
         assert wrong == errno.EIO, errno.errorcode.get(wrong, wrong)
         # They are back: so is everything.
@@ -239,7 +243,7 @@ def too_many_lost_disks_are_named_and_waited_for_briefly():
 @promise
 def status_does_not_say_that_everything_works_where_nothing_can_be_written():
     for disks, needed in ((6, 5), (3, 2)):  # 4 + 2, and copies: as many are away as could be lost
-        with Cluster(disks=disks, shards=1) as c:
+        with Cluster(disks=disks, shards=1, options=NEVER_DEAD) as c:
             c.kill("blocks-0")
             wait_for(lambda: c.status()["degraded"], 20, "a degraded cluster")
             assert c.status_text().startswith("degraded, everything works: ") and c.skua("put", "/f", input=BYTES).returncode == 0
@@ -252,7 +256,7 @@ def status_does_not_say_that_everything_works_where_nothing_can_be_written():
 
 @promise
 def silent_disks_are_given_up_after_ten_seconds():
-    with Cluster(disks=8, shards=2) as c:
+    with Cluster(disks=8, shards=2, options=NEVER_DEAD) as c:
         c.skua("put", "/f", input=BYTES * 4)
         pids = [c.pid(f"blocks-{i}") for i in (0, 2, 5, 7)]
         for pid in pids:
@@ -262,7 +266,7 @@ def silent_disks_are_given_up_after_ten_seconds():
             done = c.skua("cat", "/f", check=False)
             took = time.monotonic() - started
             assert done.returncode == 1 and b"missing: disk " in done.stderr, done.stderr
-            assert took < 14, f"{took:.1f} s"
+            assert took < limit(14), f"{took:.1f} s"
         finally:
             for pid in pids:
                 os.kill(pid, signal.SIGCONT)
@@ -285,7 +289,7 @@ def grow_a_database_until_it_is_full(fill_disks):
             raise AssertionError("400 MiB more were taken")
         except sqlite3.OperationalError as e:
             assert "full" in str(e), e
-        assert time.monotonic() - started < 60, time.monotonic() - started
+        assert time.monotonic() - started < limit(60), time.monotonic() - started
         db.rollback()
         assert db.execute("select b from t where a = 1").fetchone() == (b"first",)
         db.close()
@@ -362,6 +366,7 @@ def a_database_rolls_back_on_full_disks_and_stays_readable():
 
 
 @promise
+@slow
 def a_database_hears_that_it_is_full_also_where_others_filled_the_disks():
     with Cluster(disks=6, shards=2, options=SMALL) as c:
         m = c.mount()

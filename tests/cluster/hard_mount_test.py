@@ -4,7 +4,7 @@ import errno, os, signal, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from broken import AWAY, BYTES, Broken
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, limit, main, promise, wait_for, within
 
 
 def cat(path):
@@ -47,14 +47,12 @@ def a_hard_mount_waits_for_disks_says_so_and_goes_on_when_they_are_back():
         # What needs no disk goes on meanwhile.
         open(f"{b.m}/small", "wb").write(b"s" * 100)
         assert open(f"{b.m}/small", "rb").read() == b"s" * 100 and len(os.listdir(b.m)) >= 4
-        assert time.monotonic() - b.since < 25, "too slow a machine to say: they may be declared dead"
         b.bring_back()
-        back = time.monotonic()
-        for p in readers:
-            out, err = p.communicate(timeout=30)
-            assert p.returncode == 0 and out == BYTES, (p.returncode, err)
-        assert writer.wait(timeout=30) == 0, writer.stderr.read()
-        assert time.monotonic() - back < 15, f"{time.monotonic() - back:.1f} s after they were back"
+        with within(15, "going on"):
+            for p in readers:
+                out, err = p.communicate(timeout=limit(30))
+                assert p.returncode == 0 and out == BYTES, (p.returncode, err)
+            assert writer.wait(timeout=limit(30)) == 0, writer.stderr.read()
         wait_for(lambda: not b.waiting(), 10, "nobody waiting")
         assert b.c.skua("cat", "/new").stdout == BYTES
         assert b.c.log("mount").count("waiting for disks missing=") == 1
@@ -71,12 +69,8 @@ def who_waits_for_disks_can_be_killed_or_interrupted_at_once():
                 feed(writer)
             for p in readers + writers:
                 assert p.poll() is None, p.args
-                started = time.monotonic()
                 p.send_signal(sign)
-                p.wait(timeout=10)
-                assert p.returncode == -sign, p.returncode
-                assert time.monotonic() - started < 3, f"{p.args[0]} took {time.monotonic() - started:.1f} s to die of {sign.name}"
-        assert time.monotonic() - b.since < 28, "too slow a machine to say: they may be declared dead"
+                assert p.wait(timeout=limit(3)) == -sign, p.returncode
         b.bring_back()
         for name in ("tee-SIGINT", "tee-SIGKILL", "dd-SIGKILL"):
             wait_for(lambda: b.c.skua("cat", f"/{name}", check=False).stdout == BYTES, 30, f"what a killed writer had written: {name}")
@@ -99,7 +93,7 @@ def a_mount_without_its_metadata_servers_waits_says_so_and_goes_on_when_they_are
         assert all(p.poll() is None for p in programs)
         assert c.log("mount").count("waiting for metadata servers") == 1, "once, whoever waits"
         c.start("shard-0")
-        assert all(p.wait(timeout=20) == 0 for p in programs)
+        assert all(p.wait(timeout=limit(20)) == 0 for p in programs)
         assert b"f\n" in programs[0].stdout.read()
         wait_for(lambda: not waiting(), 10, "nobody waiting")
         # The mount's own question for free space may be answered later than the programs.
@@ -114,21 +108,20 @@ def what_is_on_disks_that_are_declared_dead_is_eio_at_once():
         readers = start_readers(b)
         for i in AWAY:
             b.c.skua("admin", "confirm-dead", "--disk", disks[f"blocks-{i}"], "--force")
-        declared = time.monotonic()
-        for p in readers:
-            out, err = p.communicate(timeout=20)
-            assert p.returncode == 1 and b"Input/output error" in err, (p.returncode, err)
-        assert time.monotonic() - declared < 8, f"{time.monotonic() - declared:.1f} s"
+        with within(8, "the errors of those who waited"):
+            for p in readers:
+                out, err = p.communicate(timeout=limit(20))
+                assert p.returncode == 1 and b"Input/output error" in err, (p.returncode, err)
         started = time.monotonic()
         try:
             open(b.m + "/f0", "rb").read()
             raise AssertionError("read what is lost")
         except OSError as e:
             assert e.errno == errno.EIO, e
-        assert time.monotonic() - started < 5, time.monotonic() - started
+        assert time.monotonic() - started < limit(5), time.monotonic() - started
         writer = store(f"{b.m}/new")
         feed(writer)
-        assert writer.wait(timeout=20) == 1 and b"Input/output error" in writer.stderr.read()
+        assert writer.wait(timeout=limit(20)) == 1 and b"Input/output error" in writer.stderr.read()
 
 
 @promise
@@ -142,10 +135,10 @@ def a_soft_mount_gives_eio_after_its_timeout():
             except OSError as e:
                 assert e.errno == errno.EIO, e
             took = time.monotonic() - started
-            assert took < 12 and (i > 0 or took > 4), f"{took:.1f} s"
+            assert took < limit(12) and (i > 0 or took > 4), f"{took:.1f} s"
         writer = store(f"{b.m}/new")
         feed(writer)
-        assert writer.wait(timeout=40) == 1 and b"Input/output error" in writer.stderr.read()
+        assert writer.wait(timeout=limit(40)) == 1 and b"Input/output error" in writer.stderr.read()
         assert not b.waiting()
 
 

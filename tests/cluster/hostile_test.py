@@ -3,7 +3,7 @@
 import os, random, shutil, socket, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, run, wait_for
+from harness import Cluster, limit, main, promise, run, slow, wait_for
 
 
 def addresses(c):
@@ -27,7 +27,7 @@ def random_bytes_at_every_port_stop_no_process():
         before = alive(c)
         for name, where in addresses(c).items():
             for i in range(40):
-                with socket.create_connection(where, timeout=5) as s:
+                with socket.create_connection(where, timeout=limit(5)) as s:
                     try:
                         s.sendall(rng.randbytes(rng.choice([0, 1, 63, 64, 100, 5000])) if i % 2 else b"SKUA" + rng.randbytes(rng.randrange(300)))
                         if i % 3 == 0:
@@ -94,6 +94,7 @@ def usage_errors_exit_2_and_failures_1():
 
 
 @promise
+@slow
 def a_full_cluster_says_no_space_and_still_reads_and_deletes():
     with Cluster(disks=6, options=["--set", "capacity=268435456"]) as c:
         c.skua("put", "/kept", input=b"k" * 100_000)

@@ -61,7 +61,7 @@ def many_kills_of_everybody_lose_nothing_acknowledged():
     with Cluster(disks=DISKS, shards=4, replicas=3) as c:
         while killed < KILLS:
             until = min(killed + BETWEEN_CHECKS, KILLS)
-            with under_load(c, seed * 1000 + killed, known) as workers:
+            with under_load(c, seed * 1000 + killed, known, pause=0) as workers:
                 while killed < until:
                     killed += fault(c, rng, c.status()["groups"], counts)
                     time.sleep(rng.random() * 0.5)

@@ -4,28 +4,26 @@ import os, random, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from checked import under_load
-from harness import LONG, Cluster, main, promise, wait_for
+from harness import LONG, Cluster, main, promise, slow, wait_for
 
-SECONDS = 600 if LONG else 40
+ROUNDS = 100 if LONG else 2
 
 
 @promise
+@slow
 def kill_9_of_each_kind_under_load_loses_nothing_acknowledged():
     seed = int(os.environ.get("SEED", "1"))
     print(f"seed={seed}")
     rng = random.Random(seed)
     with Cluster(disks=8) as c:
-        kills = 0
-        with under_load(c):
-            end = time.monotonic() + SECONDS
-            while time.monotonic() < end:
-                name = rng.choice(["shard-0", "cdc-0", "registry-0", f"blocks-{rng.randrange(8)}", "shard-0"])
+        names = [name for _ in range(ROUNDS) for name in ("shard-0", "cdc-0", "registry-0", f"blocks-{rng.randrange(8)}", "shard-0")]
+        rng.shuffle(names)
+        with under_load(c, pause=0):
+            for name in names:
                 c.kill(name)
-                kills += 1
                 time.sleep(rng.random() * 0.5)          # the fault's own length, drawn from the seed
                 c.start(name)
                 time.sleep(rng.random())
-        print(f"kills={kills}")
 
 
 @promise

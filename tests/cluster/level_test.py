@@ -3,7 +3,7 @@
 import json, os, re, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, main, promise, slow, wait_for
 from stored.opened import open_stored
 
 
@@ -27,6 +27,7 @@ def files(folder):
 
 
 @promise
+@slow
 def the_level_rises_by_word_when_every_server_is_there():
     with open_stored("format-2") as c:
         c.skua("put", "/before", input=b"before" * 100_000)

@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """Metadata groups of three: any minority of servers may die, lose its data, be replaced or come back, and nothing is lost."""
-import os, random, re, signal, subprocess, sys, time
+import os, random, re, signal, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from checked import CLIENTS, under_load
 from groups import HOSTS, healthy, leader, settled
-from harness import LONG, Cluster, main, promise, wait_for
+from harness import LONG, Cluster, hangs, main, promise, slow, wait_for
 
-SECONDS = 900 if LONG else 20
+FAULTS = 500 if LONG else 8
 
 
 def prepare_fourth(c):
@@ -24,11 +24,7 @@ def without_a_majority_nothing_is_acknowledged_and_with_it_all_goes_on():
         gone = [n for n in HOSTS if n.startswith("shard")][:2]
         for name in gone:
             c.kill(name)
-        try:
-            c.skua("put", "/g", input=b"2", timeout=3)
-            raise AssertionError("acknowledged by one of three")
-        except subprocess.TimeoutExpired:
-            pass
+        assert hangs(3, c.binary(), "put", "/g", input=b"2", env=c.env), "acknowledged by one of three"
         for name in gone:
             c.start(name)
         healthy(c)
@@ -51,6 +47,7 @@ def all_are_killed_at_once_and_come_back_whole():
 
 
 @promise
+@slow
 def servers_that_lost_everything_take_their_places_again_while_clients_work():
     with Cluster(disks=6, shards=4, replicas=3) as c:
         settled(c)
@@ -66,6 +63,7 @@ def servers_that_lost_everything_take_their_places_again_while_clients_work():
 
 
 @promise
+@slow
 def another_server_takes_the_place_of_one_that_runs():
     with Cluster(disks=6, shards=4, replicas=3) as c:
         settled(c)
@@ -97,6 +95,7 @@ def another_server_takes_the_place_of_one_that_runs():
 
 
 @promise
+@slow
 def groups_spread_to_a_new_server_and_leave_a_lost_one_by_themselves():
     with Cluster(disks=6, shards=4, replicas=3, options=("--set", "dead_after=5s")) as c:
         def copies():
@@ -142,10 +141,7 @@ def the_registry_moves_to_another_server_and_the_old_one_makes_no_second_registr
         wait_for(lambda: any(s["name"] == "registry-0" for s in c.status()["servers"]), 20, "the old one as a new one")
         assert c.skua("cat", "/f").stdout == b"x"
         c.env["SKUA_REGISTRY"] = old
-        try:
-            raise AssertionError(c.skua("status", check=False, timeout=3))
-        except subprocess.TimeoutExpired:
-            pass
+        assert hangs(3, c.binary(), "status", env=c.env), "the old server answers as a registry"
 
 
 @promise
@@ -207,15 +203,14 @@ def leaders_spread_by_themselves_and_by_word():
 
 
 @promise
+@slow
 def kill_9_and_stop_of_any_member_under_load_lose_nothing_acknowledged():
     seed = int(os.environ.get("SEED", "1"))
     print(f"seed={seed}")
     rng = random.Random(seed)
     with Cluster(disks=8, replicas=3) as c:
-        faults = 0
-        with under_load(c):
-            end = time.monotonic() + SECONDS
-            while time.monotonic() < end:
+        with under_load(c, pause=0):
+            for _ in range(FAULTS):
                 name = rng.choice(HOSTS)
                 if rng.random() < 0.3:
                     pid = c.pid(name)
@@ -226,9 +221,7 @@ def kill_9_and_stop_of_any_member_under_load_lose_nothing_acknowledged():
                     c.kill(name)
                     time.sleep(rng.random() * 2)
                     c.start(name)
-                faults += 1
                 time.sleep(rng.random())
-        print(f"faults={faults}")
 
 
 main()

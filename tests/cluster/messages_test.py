@@ -3,7 +3,7 @@
 import contextlib, json, os, pty, re, signal, socket, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, require_mount, run, wait_for
+from harness import Cluster, limit, main, promise, require_mount, run, wait_for
 
 shared = None
 
@@ -18,7 +18,7 @@ def cluster():
 def told(*args, code=1, env=None, c=None):
     """What a command says on stderr as it fails."""
     c = c or cluster()
-    done = subprocess.run([c.binary(), *map(str, args)], env={**c.env, **(env or {})}, capture_output=True, timeout=90)
+    done = subprocess.run([c.binary(), *map(str, args)], env={**c.env, **(env or {})}, capture_output=True, timeout=limit(90))
     assert done.returncode == code, (args, done.returncode, done.stdout[-300:], done.stderr[-600:])
     return done.stderr.decode()
 
@@ -63,7 +63,7 @@ def daemons_say_what_is_wrong_with_their_command_line():
 
     def daemon(*args, code=1, env=None):
         env = {**os.environ, "HOME": c.scratch, **(env or {})}
-        done = subprocess.run([c.binary(args[0]), *args[1:]], env=env, cwd=c.scratch, capture_output=True, timeout=20)
+        done = subprocess.run([c.binary(args[0]), *args[1:]], env=env, cwd=c.scratch, capture_output=True, timeout=limit(20))
         assert done.returncode == code, (args, done)
         return done.stderr.decode()
 
@@ -172,7 +172,7 @@ def on_a_terminal(*args):
             break
         out += some
     os.close(parent)
-    assert process.wait(30) == 0
+    assert process.wait(limit(30)) == 0
     return out.decode().replace("\r\n", "\n")
 
 
@@ -317,7 +317,7 @@ def daemons_have_man_pages_made_of_their_own_words():
 
 @promise
 def a_registry_where_nobody_listens_is_told_with_address_and_reason():
-    said = ask_nobody().communicate(timeout=60)[1].decode()
+    said = ask_nobody().communicate(timeout=limit(60))[1].decode()
     first, last = said.splitlines()[0], said.splitlines()[-1]
     at = "127.0.0.1:%d" % nobody.getsockname()[1]
     assert asking.returncode == 1 and "waiting for the cluster" in first and at in first and "refused" in first, said
@@ -325,7 +325,7 @@ def a_registry_where_nobody_listens_is_told_with_address_and_reason():
 
 
 try:
-    main()
+    main(together=True)
 finally:
     if shared is not None:
         shared.close()

@@ -4,7 +4,7 @@ page (registry/page.h), in headless Chromium."""
 import glob, json, os, re, shutil, socket, subprocess, sys, tempfile, urllib.error, urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import ROOT, Cluster, Skip, can_mount, main, promise, run, wait_for
+from harness import ROOT, Cluster, Skip, can_mount, limit, main, promise, run, slow, wait_for
 
 MONITORING = os.path.join(ROOT, "tools/monitoring")
 RESERVED = []
@@ -47,7 +47,7 @@ def watched(c, name):
 
 def ask(address, path):
     try:
-        with urllib.request.urlopen(f"http://{address}{path}", timeout=5) as answer:
+        with urllib.request.urlopen(f"http://{address}{path}", timeout=limit(5)) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as e:
         return e.code, e.read().decode()
@@ -64,6 +64,7 @@ def text_with(address, path, *parts):
 
 
 @promise
+@slow
 def prometheus_understands_what_servers_tell():
     with Cluster(disks=3, shards=2) as c:
         c.skua("put", "/a", input=b"x" * 1_000_000)

@@ -1,7 +1,7 @@
 """A block server that a test starts itself, with several disks in one process and a monitor port, as `skua setup` runs it."""
 import contextlib, os, socket, subprocess, tempfile, urllib.error, urllib.request
 
-from harness import run, wait_for
+from harness import limit, run, wait_for
 
 
 def new_disk(c, folder, capacity="200M"):
@@ -26,7 +26,7 @@ class BlockServer:
         self.process.kill()
         if kind:
             print(self.log()[-3000:])
-        self.process.wait(60)
+        self.process.wait(limit(60))
 
     def log(self):
         with open(self.log_file, errors="replace") as f:
@@ -43,7 +43,7 @@ class BlockServer:
         """The status and the text of the answer; 0 if there is none."""
         with contextlib.suppress(OSError):
             try:
-                answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{self.port}{path}", timeout=5)
+                answer = urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f"http://127.0.0.1:{self.port}{path}", timeout=limit(5))
             except urllib.error.HTTPError as refusal:
                 answer = refusal
             return answer.status, answer.read().decode()

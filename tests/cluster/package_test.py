@@ -119,4 +119,4 @@ def what_make_install_has_put_elsewhere_works_by_itself():
             skua cluster down""", user="carl")
 
 
-main()
+main(together=True)

@@ -2,7 +2,7 @@
 """Groups that lost their majority for good go on with one copy, by a human's word."""
 import glob, json, os, shutil, signal, sys
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, main, promise, slow, wait_for
 
 HOSTS = [f"{kind}-{i}" for kind in ("registry", "cdc", "shard") for i in range(3)]
 
@@ -132,6 +132,7 @@ def a_recovery_of_the_registry_that_was_interrupted_is_said_again_and_ends_as_if
 
 
 @promise
+@slow
 def the_only_copy_with_a_damaged_log_goes_on_with_what_is_left_if_a_human_says_so():
     with Cluster(disks=3, shards=2) as c:
         rows_flushed(c, "shard-0")

@@ -3,7 +3,7 @@
 import json, os, sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-from harness import main, promise, wait_for
+from harness import main, promise, slow, wait_for
 from machines import Machines
 
 STOP = "kill $(cat /tmp/pid); while pgrep skua-; do sleep 0.05; done"
@@ -32,6 +32,7 @@ def restore_and_read(machine):
 
 
 @promise
+@slow
 def a_container_is_restored_from_the_backup_the_key_and_its_disks_also_beside_a_new_disk():
     with Machines(1) as machines:
         machine = machines[0]
@@ -52,6 +53,7 @@ def a_container_is_restored_from_the_backup_the_key_and_its_disks_also_beside_a_
 
 
 @promise
+@slow
 def a_cluster_whose_first_machine_was_replaced_is_restored():
     with Machines(3) as machines:
         first, *others = machines

@@ -111,4 +111,4 @@ def status_and_drain_know_that_4_plus_2_needs_five_disks():
 
 
 with cleanup:
-    main()
+    main(together=True)

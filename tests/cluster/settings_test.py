@@ -107,4 +107,4 @@ def an_edit_of_skua_conf_does_not_change_a_local_cluster():
     assert sorted(os.listdir(f"{c.dir}/logs")) == before
 
 
-main()
+main(together=True)

@@ -3,7 +3,7 @@
 import os, struct, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, run, wait_for
+from harness import Cluster, limit, main, promise, run, wait_for
 
 MIB = 1 << 20
 
@@ -31,7 +31,7 @@ def files_that_were_being_written_are_whole_after_hours_of_sleep():
             for _ in range(20):
                 f.write(piece)
             f.close()
-        assert copy.wait(timeout=60) == 0
+        assert copy.wait(timeout=limit(60)) == 0
         for name in ("f0", "f1", "copy"):
             assert c.skua("cat", f"/{name}").stdout == piece * 80, name
         assert not any("disk does not respond" in c.log(f"blocks-{n}") for n in range(3))

@@ -4,7 +4,7 @@ libmount's table exist only in the test's own mount namespace."""
 import contextlib, ctypes, functools, os, signal, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, driver, main, promise, require_mount, run, wait_for
+from harness import Cluster, Skip, driver, limit, main, promise, require_mount, run, wait_for
 
 CLONE_NEWNS = 0x20000
 cleanup = contextlib.ExitStack()
@@ -75,7 +75,7 @@ def unmount_waits(point, name, *command):
         with contextlib.suppress(subprocess.TimeoutExpired):
             umount.wait(0.3)
         assert umount.poll() is None, f"{command} ended with {umount.returncode} before the commit"
-    said = umount.communicate(timeout=60)[1]
+    said = umount.communicate(timeout=limit(60))[1]
     assert umount.returncode == 0 and not said and mounts_on(point) == 0, said
     assert c.skua("cat", f"/{name}").stdout == b"closed"
 
@@ -192,6 +192,6 @@ def a_copy_in_another_namespace_holds_up_neither_a_new_mount_nor_cluster_down():
 
 
 try:
-    main()
+    main(together=True)
 finally:
     cleanup.close()

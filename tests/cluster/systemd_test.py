@@ -121,6 +121,6 @@ def servers_start_at_boot_and_again_after_a_crash():
 
 
 try:
-    main()
+    main(together=True)
 finally:
     cleanup.close()

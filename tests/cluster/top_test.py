@@ -3,7 +3,7 @@
 import json, os, pty, select, signal, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, limit, main, promise, wait_for
 
 
 @promise
@@ -42,12 +42,12 @@ def on_a_terminal_it_goes_on_until_it_is_interrupted():
         # skua ends by Ctrl-C as any program of a terminal
         with subprocess.Popen([c.binary(), "top"], stdin=its, stdout=its, stderr=its, env=c.env, start_new_session=True) as top:
             os.close(its)
-            seen, end = b"", time.monotonic() + 30
+            seen, end = b"", time.monotonic() + limit(30)
             while seen.count(b"SERVER") < 2 and time.monotonic() < end:
                 if select.select([ours], [], [], 1)[0]:
                     seen += os.read(ours, 65536)
             top.send_signal(signal.SIGINT)
-            assert top.wait(10) == 130
+            assert top.wait(limit(10)) == 130
         os.close(ours)
         assert seen.count(b"SERVER") >= 2 and b"blocks-0" in seen, seen
 

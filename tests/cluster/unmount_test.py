@@ -4,10 +4,11 @@ import os, signal, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from broken import BYTES, MIB, Broken
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, limit, main, promise, slow, wait_for
 
 
 @promise
+@slow
 def whoever_unmounts_is_told_what_was_not_committed_and_all_else_is():
     with Broken("-o", "async_close") as b:
         second = os.path.join(b.c.scratch, "second")
@@ -46,12 +47,10 @@ def a_mount_with_nothing_to_commit_goes_at_once_though_a_shard_is_away():
         ls = subprocess.Popen(["ls", m], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         wait_for(waiting, 20, "somebody waiting")
         ls.send_signal(signal.SIGINT)
-        ls.wait(timeout=10)
+        ls.wait(timeout=limit(10))
         wait_for(lambda: not waiting(), 10, "status saying that nobody waits any more")
         held.close()
-        started = time.monotonic()
-        c.skua("umount", m)
-        assert time.monotonic() - started < 10, f"it took {time.monotonic() - started:.1f} s"
+        c.skua("umount", m, timeout=10)
         c.mounted = None
 
 
@@ -70,7 +69,7 @@ def a_mount_is_made_anew_when_the_driver_before_has_committed_and_a_killed_one_i
         wait_for(lambda: again.poll() is not None or time.monotonic() > time_out, 5)
         assert again.poll() is None and c.pid("mount") == before, "it must wait for the driver that still commits"
         c.start("shard-0")
-        said = again.communicate(timeout=60)[1]
+        said = again.communicate(timeout=limit(60))[1]
         assert again.returncode == 0 and said == b"" and c.pid("mount") != before, said
         assert open(f"{m}/first", "rb").read() == b"1"
         # Who was killed cannot say what is lost: neither can we, but we do not call it nothing.
@@ -93,7 +92,7 @@ def a_file_whose_maker_was_killed_before_it_was_made_is_no_loss():
         waiting = lambda: c.status()["mounts"][0]["waiting"]
         wait_for(waiting, 20, "somebody waiting")
         touch.kill()
-        touch.wait(timeout=10)
+        touch.wait(timeout=limit(10))
         c.start("shard-0")
         wait_for(lambda: "nobody waits for metadata servers any more" in c.log("mount"), 20, "its ids")
         told = c.skua("umount", m, check=False)

@@ -394,7 +394,7 @@ def a_mount_in_the_background_lets_go_of_its_callers_output():
 
 if __name__ == "__main__":
     try:
-        main()
+        main(together=True)
     finally:
         if cluster:
             cluster.skua("umount", cluster.second, "--force", check=False)

@@ -105,4 +105,4 @@ def what_cannot_be_kept_is_named_and_costs_rights():
         assert traits(seen)[:3] == ("-rw-------", 4001, 4001)
 
 
-main()
+main(together=True)

@@ -1,6 +1,8 @@
 """Library: the calls of `os` that tests/posix/same.py uses, answered by client/vfs without a kernel (tests/tools/vfs_calls.cc)."""
 import json, os, stat, subprocess, types
 
+from harness import limit
+
 
 class Library:
     can_map = False
@@ -15,7 +17,7 @@ class Library:
     def __exit__(self, kind, *_):
         if kind:
             self.process.kill()
-        self.process.communicate(timeout=60)
+        self.process.communicate(timeout=limit(60))
         assert kind or self.process.returncode == 0, f"the library ended with {self.process.returncode}"
 
     def call(self, *words):

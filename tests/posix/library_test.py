@@ -85,4 +85,4 @@ def a_file_does_only_what_it_was_opened_for():
 
 with Cluster() as c:
     c.wait_for_level()
-    main()
+    main(together=True)

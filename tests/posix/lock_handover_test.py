@@ -399,7 +399,7 @@ def the_end_of_a_lock_lease_commits_no_half_of_a_transaction():
 
 if __name__ == "__main__":
     try:
-        main()
+        main(together=True)
     finally:
         if cluster:
             cluster.close()

@@ -3,7 +3,7 @@
 import contextlib, errno, fcntl, os, signal, sqlite3, struct, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, driver, main, promise, require_mount, run, wait_for
+from harness import Cluster, driver, limit, main, promise, require_mount, run, wait_for
 
 OFD_SETLK = 37
 cluster = None
@@ -120,7 +120,7 @@ def who_waits_gets_the_lock_or_hears_the_signal():
     assert run("flock", "-w", "1", f"{b}/wait", "true", check=False).returncode == 1
     assert all(one.poll() is None for one in waiting)
     os.close(held)
-    assert all(one.wait(20) == 0 for one in waiting)
+    assert all(one.wait(limit(20)) == 0 for one in waiting)
 
 
 @promise
@@ -159,7 +159,7 @@ def databases_that_two_mounts_use_at_once_lose_no_row():
 
     def insert(who):
         try:
-            db = sqlite3.connect(f"{points[who % 2]}/db", timeout=60, isolation_level=None)
+            db = sqlite3.connect(f"{points[who % 2]}/db", timeout=limit(60), isolation_level=None)
             for n in range(rows):
                 db.execute("begin immediate")
                 seen = db.execute("select count(*) from t where who = ?", (who,)).fetchone()[0]
@@ -263,7 +263,7 @@ def a_file_without_a_name_gets_one_whole_or_leaves_nothing():
 
 if __name__ == "__main__":
     try:
-        main()
+        main(together=True)
     finally:
         if cluster:
             for point in mounts:

@@ -88,4 +88,4 @@ def a_misspelt_option_is_named_with_the_nearest():
     assert said.returncode == 1 and b"-o durabel=fsync" in said.stderr and b"did you mean 'durable'" in said.stderr, said
 
 
-main()
+main(together=True)

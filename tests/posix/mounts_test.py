@@ -257,7 +257,7 @@ def every_rename_and_link_moves_the_change_time():
 
 if __name__ == "__main__":
     try:
-        main()
+        main(together=True)
     finally:
         if cluster:
             for point in mounts:

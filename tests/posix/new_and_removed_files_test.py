@@ -296,7 +296,7 @@ def reading_does_not_change_ctime_and_respects_a_late_noatime():
 
 
 try:
-    main()
+    main(together=True)
 finally:
     if cluster:
         cluster.close()

@@ -3,7 +3,7 @@
 import os, shutil, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, ROOT, Skip, main, promise, require_mount, run
+from harness import ROOT, Cluster, Skip, limit, main, promise, require_mount, run
 
 cluster = None
 
@@ -185,13 +185,13 @@ def many_programs_at_once_do_not_disturb_each_other():
     script = "for j in 1 2 3; do head -c 3000000 /dev/urandom > b$i; cp b$i c$i; cmp b$i c$i; mkdir -p x$i/y; mv c$i x$i/y/; rm -rf x$i; done"
     users = [subprocess.Popen(["bash", "-ec", f"i={i}; {script}"], cwd=d, stderr=subprocess.PIPE) for i in range(8)]
     for u in users:
-        _, err = u.communicate(timeout=200)
+        _, err = u.communicate(timeout=limit(200))
         assert u.returncode == 0, err.decode()
 
 
 if __name__ == "__main__":
     try:
-        main()
+        main(together=True)
     finally:
         if cluster:
             cluster.close()

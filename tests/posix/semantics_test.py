@@ -3,7 +3,7 @@
 import errno, hashlib, mmap, os, random, signal, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, require_mount, run, wait_for
+from harness import Cluster, limit, main, promise, require_mount, run, wait_for
 
 cluster = None
 
@@ -52,7 +52,7 @@ class Second:
 
     def __exit__(self, *_):
         self.process.terminate()
-        self.process.wait(30)
+        self.process.wait(limit(30))
         run("umount", "-l", self.point, check=False)
         self.log.close()
 
@@ -100,7 +100,7 @@ def a_shells_redirection_does_not_publish_an_empty_file():
     assert os.path.exists(f"{d}/f")
     assert outside(f"{d}/f") is None
     open(f"{d}/go", "w").close()
-    p.wait(30)
+    p.wait(limit(30))
     assert outside(f"{d}/f") == b"data\n"
     run("sh", "-c", f"echo one > {d}/g; echo two >> {d}/g; (echo three; echo four) >> {d}/g")
     assert outside(f"{d}/g") == b"one\ntwo\nthree\nfour\n"
@@ -423,8 +423,8 @@ def sigterm_commits_what_is_open():
     f.flush()
     told = time.monotonic()
     other.process.terminate()
-    assert other.process.wait(40) == 0
-    assert time.monotonic() - told < 4      # somebody has it open: a second's grace
+    assert other.process.wait(limit(40)) == 0
+    assert time.monotonic() - told < limit(4)      # somebody has it open: a second's grace
     assert len(outside(f"{cluster.mounted}/term/f")) == 100
     assert "leaving while it is open path=/term/f descriptors=1" in open(other.log.name).read()
     f.write(b"more")
@@ -452,7 +452,7 @@ def async_close_answers_at_once_and_loses_nothing():
             os.chmod(path + ".new", 0o640)
             os.rename(path + ".new", path)
         run("umount", other.point)
-        assert other.process.wait(60) == 0
+        assert other.process.wait(limit(60)) == 0
     for i in range(40):
         there = os.stat(f"{cluster.mounted}/async/copy{i}")
         assert (there.st_mtime, there.st_mode & 0o777) == (10**9, 0o640), there
@@ -492,10 +492,10 @@ def who_waits_for_a_server_that_is_away_can_be_killed_and_goes_on_when_it_is_bac
         except subprocess.TimeoutExpired:
             pass
         killed.kill()
-        killed.wait(10)
+        killed.wait(limit(10))
         assert waiting.poll() is None
         c.start("shard-0")
-        assert waiting.wait(60) == 0
+        assert waiting.wait(limit(60)) == 0
         assert os.path.isdir(f"{m}/y/b")
 
 
@@ -520,7 +520,7 @@ def a_mount_that_has_lost_two_disks_reads_and_writes():
 
 if __name__ == "__main__":
     try:
-        main()
+        main(together=True)
     finally:
         if cluster:
             cluster.close()

@@ -5,7 +5,7 @@ from pathlib import Path
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from groups import healthy, leader
-from harness import LONG, Cluster, driver, main, promise, run, wait_for
+from harness import LONG, Cluster, driver, main, promise, run, slow, wait_for
 from twins import Twins, differences, tree
 
 LONG_CACHES = ("attr_timeout=600", "entry_timeout=600")     # only a notice can end them in time
@@ -138,6 +138,7 @@ def close_waits_for_the_shard_by_default_and_only_fsync_does_with_durable_fsync(
 
 
 @promise
+@slow
 def a_holder_that_dies_leaves_a_prefix_and_one_that_slept_reports_its_losses():
     with cluster() as c:
         killed, asleep, other = top(c, "durable=fsync"), top(c, "durable=fsync", "dev_fuse"), top(c)
@@ -234,6 +235,7 @@ def take_turns(mounts, seed, turns, between):
 
 
 @promise
+@slow
 def two_mounts_answer_like_one_directory_while_leaders_disks_and_lease_holders_are_killed():
     rng = random.Random(1)
     with cluster(disks=8, replicas=3) as c:

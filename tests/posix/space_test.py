@@ -3,7 +3,7 @@
 import concurrent.futures, errno, json, os, random, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, run, wait_for
+from harness import Cluster, main, promise, run, slow, wait_for
 
 MIB = 1 << 20
 BYTES = os.urandom(MIB)
@@ -144,6 +144,7 @@ def reserved_space_suffices_for_pieces_in_random_order():
 
 
 @promise
+@slow
 def the_disks_take_what_df_says_and_give_it_back():
     with Cluster(**SMALL_DISKS) as c:
         c.wait_for_level()
@@ -219,6 +220,7 @@ def commit_reserved_bytes_whose_space_replaced_blocks_have_taken():
 
 
 @promise
+@slow
 def large_files_and_reserved_files_wait_for_space_that_is_being_freed():
     with concurrent.futures.ThreadPoolExecutor() as pool:  # each takes over a minute, and is idle for most of it
         reserved = pool.submit(commit_reserved_bytes_whose_space_replaced_blocks_have_taken)

@@ -184,4 +184,4 @@ def options_that_cannot_take_effect_are_refused_or_named():
     assert all(v["kept_until_ns"] - v["until_ns"] < 31 * 60 * 10**9 for v in json.loads(skua("versions", "--json", "/now")))
 
 
-main()
+main(together=True)
