@@ -55,6 +55,7 @@ CXXFLAGS += -Wno-maybe-uninitialized -Wno-missing-field-initializers -Wno-restri
 CXXFLAGS += -Wno-subobject-linkage
 endif
 CXXFLAGS += $(EXTRA)
+LDFLAGS += -Wl,--as-needed
 LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lcrypto -lspdlog -lfmt -lcpp-httplib -lpthread
 LIBS := $(LIBS_CORE) $(if $(SAN),,-ljemalloc)
 
