@@ -3,7 +3,7 @@
 import ctypes, errno, fcntl, os, shutil, stat, struct, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, require_mount, run, wait_for
+from harness import Cluster, limit, main, promise, require_mount, run, wait_for
 
 LIBC = ctypes.CDLL(None, use_errno=True)
 MIB = 1 << 20
@@ -105,25 +105,39 @@ def a_descriptor_of_a_directory_keeps_meaning_that_directory():
         assert sorted(os.listdir(f"{there}/rename_and_remake.old")) == ["one", "two"]
 
 
+def held_directory(here, there, name):
+    """A directory that `there` could not remove, and the new file that `here` has open in it. A mount holds the directory a moment
+    after it has created the file, and nothing shows that except an attempt to remove it."""
+    pause = 1
+    while pause <= limit(1):
+        d = f"{name}{pause}"
+        os.mkdir(f"{there}/{d}")
+        f = open(f"{here}/{d}/f", "wb", 0)
+        f.write(b"x")
+        time.sleep(pause)
+        if error_of(os.rmdir, f"{there}/{d}") == errno.ENOTEMPTY:
+            return d, f
+        f.close()
+        pause *= 2
+    raise AssertionError("the directory was removed")
+
+
 @promise
 def a_directory_with_a_new_open_file_is_not_empty_for_others():
     for here, there in pairs("held"):
         os.mkdir(f"{there}/spare")
         for end in ("close", "unlink"):
-            os.mkdir(f"{there}/d")
-            with open(f"{here}/d/f", "wb", 0) as f:
-                f.write(b"x")
-                time.sleep(1)   # nothing shows that the directory is held, except an attempt to remove it
-                assert error_of(os.rmdir, f"{there}/d") == errno.ENOTEMPTY
-                assert error_of(os.rename, f"{there}/spare", f"{there}/d") == errno.ENOTEMPTY
-                assert os.listdir(f"{there}/d") == []
+            d, f = held_directory(here, there, end)
+            with f:
+                assert error_of(os.rename, f"{there}/spare", f"{there}/{d}") == errno.ENOTEMPTY
+                assert os.listdir(f"{there}/{d}") == []
                 if end == "unlink":
-                    os.unlink(f"{here}/d/f")
-                    os.rmdir(f"{there}/d")
+                    os.unlink(f"{here}/{d}/f")
+                    os.rmdir(f"{there}/{d}")
             sync(here)
             if end == "close":
-                assert stored(f"{there}/d/f") == b"x"
-                shutil.rmtree(f"{there}/d")
+                assert stored(f"{there}/{d}/f") == b"x"
+                shutil.rmtree(f"{there}/{d}")
 
 
 @promise
