@@ -1,6 +1,6 @@
 // cat: files to standard output.
 #include "client/cli/all.h"
-#include "client/cli/copy/copy_out.h"
+#include "client/tree/copy/copy_out.h"
 
 namespace skua::cli {
 

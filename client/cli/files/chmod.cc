@@ -2,7 +2,7 @@
 #include <cstdlib>
 #include "client/cli/all.h"
 #include "client/cli/each.h"
-#include "client/cli/files/walk.h"
+#include "client/tree/walk.h"
 #include "client/cli/modes.h"
 
 namespace skua::cli {

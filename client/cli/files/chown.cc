@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include "client/cli/all.h"
 #include "client/cli/each.h"
-#include "client/cli/files/walk.h"
+#include "client/tree/walk.h"
 #include "client/vfs/paths/privileges.h"
 
 namespace skua::cli {

@@ -2,7 +2,7 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include "client/cli/all.h"
-#include "client/cli/files/walk.h"
+#include "client/tree/walk.h"
 
 namespace skua::cli {
 

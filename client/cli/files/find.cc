@@ -3,7 +3,7 @@
 #include <nlohmann/json.hpp>
 #include <unordered_map>
 #include "client/cli/all.h"
-#include "client/cli/files/walk.h"
+#include "client/tree/walk.h"
 #include "client/cli/status/endangered.h"
 
 namespace skua::cli {

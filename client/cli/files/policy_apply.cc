@@ -7,7 +7,7 @@
 #include <set>
 #include "client/cli/all.h"
 #include "client/cli/cluster/job.h"
-#include "client/cli/files/walk.h"
+#include "client/tree/walk.h"
 #include "client/cli/progress.h"
 #include "core/data/geometry.h"
 

@@ -1,7 +1,7 @@
 // put: standard input becomes a file.
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
-#include "client/cli/copy/local_source.h"
+#include "client/tree/copy/local_source.h"
 #include "client/cli/modes.h"
 
 namespace skua::cli {

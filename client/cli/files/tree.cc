@@ -1,7 +1,7 @@
 // tree: a directory with all below it, drawn; what would fill more than a screen is only counted.
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
-#include "client/cli/files/walk.h"
+#include "client/tree/walk.h"
 
 namespace skua::cli {
 

@@ -1,4 +1,4 @@
-#include "client/cli/copy/local_source.h"
+#include "client/tree/copy/local_source.h"
 
 #include <sys/stat.h>
 #include <unistd.h>

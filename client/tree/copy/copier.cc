@@ -1,4 +1,4 @@
-#include "client/cli/copy/copier.h"
+#include "client/tree/copy/copier.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -6,8 +6,8 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include "client/cli/copy/copy_out.h"
-#include "client/cli/copy/local_source.h"
+#include "client/tree/copy/copy_out.h"
+#include "client/tree/copy/local_source.h"
 #include "client/cli/modes.h"
 
 namespace skua::cli {

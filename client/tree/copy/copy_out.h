@@ -1,7 +1,7 @@
 // From a FileReader into a local descriptor, or only into a sum.
 #pragma once
 
-#include "client/cli/copy/sum.h"
+#include "client/tree/copy/sum.h"
 #include "client/data/reader.h"
 #include "core/async/ring.h"
 

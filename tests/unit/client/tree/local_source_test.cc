@@ -1,5 +1,5 @@
 // What `skua cp` reads of local files: their holes, their errors, and the sums that --verify compares.
-#include "client/cli/copy/local_source.h"
+#include "client/tree/copy/local_source.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

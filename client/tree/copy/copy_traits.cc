@@ -1,4 +1,4 @@
-#include "client/cli/copy/copy_traits.h"
+#include "client/tree/copy/copy_traits.h"
 
 #include <fcntl.h>
 #include <fmt/format.h>

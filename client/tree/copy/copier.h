@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 #include "client/cli/command.h"
-#include "client/cli/copy/copy_traits.h"
+#include "client/tree/copy/copy_traits.h"
 #include "client/cli/progress.h"
 #include "client/vfs/paths/file_time.h"
 #include "core/async/buffer.h"

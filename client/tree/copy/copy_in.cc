@@ -3,9 +3,9 @@
 #include <unistd.h>
 #include <cerrno>
 #include <cstring>
-#include "client/cli/copy/copier.h"
-#include "client/cli/copy/copy_out.h"
-#include "client/cli/copy/local_source.h"
+#include "client/tree/copy/copier.h"
+#include "client/tree/copy/copy_out.h"
+#include "client/tree/copy/local_source.h"
 #include "core/base/random.h"
 
 namespace skua::cli {

@@ -8,7 +8,7 @@
 
 #include <deque>
 #include <memory>
-#include "client/cli/copy/sum.h"
+#include "client/tree/copy/sum.h"
 #include "client/vfs/paths/files.h"
 #include "core/async/ring.h"
 

@@ -1,4 +1,4 @@
-#include "client/cli/copy/copy_out.h"
+#include "client/tree/copy/copy_out.h"
 
 #include <sys/stat.h>
 #include <sys/uio.h>

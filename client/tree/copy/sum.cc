@@ -1,4 +1,4 @@
-#include "client/cli/copy/sum.h"
+#include "client/tree/copy/sum.h"
 
 #include <xxhash.h>
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "client/cli/files/walk.h"
+#include "client/tree/walk.h"
 
 namespace skua::cli {
 

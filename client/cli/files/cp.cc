@@ -3,7 +3,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
-#include "client/cli/copy/copier.h"
+#include "client/tree/copy/copier.h"
 
 namespace skua::cli {
 

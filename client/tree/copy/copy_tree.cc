@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include "client/cli/copy/copier.h"
+#include "client/tree/copy/copier.h"
 
 namespace skua::cli {
 

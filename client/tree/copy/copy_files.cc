@@ -5,9 +5,9 @@
 #include <climits>
 #include <cstdlib>
 #include <cstring>
-#include "client/cli/copy/copier.h"
-#include "client/cli/copy/copy_out.h"
-#include "client/cli/copy/local_source.h"
+#include "client/tree/copy/copier.h"
+#include "client/tree/copy/copy_out.h"
+#include "client/tree/copy/local_source.h"
 #include "client/cli/interrupt.h"
 #include "core/base/random.h"
 
