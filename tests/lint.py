@@ -53,10 +53,13 @@ def check_client_layers(path, text, complain):
             complain(m.start(), f"{os.path.dirname(path)} may not include {m[1]}")
 
 
-def check_wire_types(path, code, complain):
-    if path.startswith("fuse/"):
-        for m in re.finditer(r"\b(shard|cdc)::", code):
-            complain(m.start(), f"a front end may not use {m[0]}; use client/vfs")
+def check_wire_types(path, text, complain):
+    if not path.startswith(("fuse/", "client/cli/")):
+        return
+    for m in re.finditer(r"\b(shard|cdc)::", blanked(text)):
+        complain(m.start(), f"a front end may not use {m[0]}; use the client library")
+    for m in re.finditer(r'^#include ["<]((?:shard|cdc)/[^">]+)', text, re.M):
+        complain(m.start(), f"a front end may not include {m[1]}; use the client library")
 
 
 def blanked(s):
@@ -72,7 +75,7 @@ def allowed_before(before):
         return True
     if re.fullmatch(r"CO_TRY_OK\(", before):
         return True
-    if before.startswith("CO_TRY("):
+    if before.startswith(("CO_TRY(", "CO_TRY_AT(", "CO_TRY_OK_AT(")):
         return before.endswith(",") and "{" not in before
     if re.search(r"[^=!<>]=$", before):
         return not re.search(r"[(){}?]", before)
@@ -131,8 +134,8 @@ def main():
 
         check_includes(path, text, complain)
         check_client_layers(path, text, complain)
+        check_wire_types(path, text, complain)
         code = blanked(text)
-        check_wire_types(path, code, complain)
         if not path.startswith("tests/unit"):
             check_co_await(code, complain)
             check_default_arguments(code, complain)

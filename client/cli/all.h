@@ -9,13 +9,11 @@ void addCluster(Commands& all);
 void addStatus(Commands& all);
 void addTop(Commands& all);
 void addMount(Commands& all);
-void addBench(Commands& all); // all_files.cc: disk, io, meta
 void addBenchDisk(Commands& all);
 void addBenchIo(Commands& all);
 void addBenchMeta(Commands& all);
 void addAdmin(Commands& all);
 void addInternal(Commands& all);
-void addFileCommands(Commands& all); // all_files.cc: all that follow
 
 void addCp(Commands& all);
 void addPut(Commands& all);

@@ -1,5 +1,6 @@
 #include "client/cli/command.h"
 
+#include <fmt/format.h>
 #include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -56,17 +57,21 @@ namespace {
 // One line a message, whatever names are in it: control characters as \ooo.
 std::string oneLine(const std::string& message) {
     std::string out;
-    char text[8];
     for (const char c : message) {
         const auto byte = static_cast<unsigned char>(c);
-        if (byte >= 0x20 && byte != 0x7f) {
-            out += c;
-            continue;
-        }
-        std::snprintf(text, sizeof text, "\\%03o", byte);
-        out += text;
+        out += byte >= 0x20 && byte != 0x7f ? std::string(1, c) : fmt::format("\\{:03o}", byte);
     }
     return out;
+}
+
+Task<int> workOnEach(Client& client, const std::vector<std::string>& texts, const PathWork& work) {
+    FileSystem fs(client);
+    int code = kFine;
+    for (const std::string& text : texts) {
+        const auto done = co_await work(fs, *remotePath(text));
+        if (!done) code = fail(done.error());
+    }
+    co_return code;
 }
 } // namespace
 
@@ -86,7 +91,7 @@ std::string told(const Error& error) {
 
 int fail(const Error& error) { return fail(told(error) + (error.code == Code::NotFound ? mountPointAdvice(error.detail) : "")); }
 int usage(const std::string& message) {
-    std::fprintf(stderr, "skua: %s\n", oneLine(message).c_str());
+    fail(message);
     return kUsage;
 }
 void flushOutput(bool fine) {
@@ -94,6 +99,7 @@ void flushOutput(bool fine) {
     if (errno != EPIPE) std::fprintf(stderr, "skua: standard output: %s\n", std::strerror(errno));
     std::_Exit(kFailed);
 }
+void pipeClosed() { std::_Exit(kFailed); }
 void print(const std::string& text) {
     if (std::fwrite(text.data(), 1, text.size(), stdout) != text.size()) flushOutput(false);
 }
@@ -142,24 +148,22 @@ int withClientCode(const Settings& settings, const std::function<Task<int>(Clien
     });
 }
 
+int forPath(const Settings& settings, const std::string& text, const PathWork& work) {
+    const auto path = remotePath(text);
+    if (!path) return usage(path.error().detail);
+    std::optional<FileSystem> fs;
+    return withClient(settings, [&](Client& client) { return work(fs.emplace(client), *path); });
+}
+
+int forEachPath(const Settings& settings, const std::vector<std::string>& texts, const PathWork& work) {
+    for (const std::string& text : texts)
+        if (const auto path = remotePath(text); !path) return usage(path.error().detail);
+    return withClientCode(settings, [&](Client& client) { return workOnEach(client, texts, work); });
+}
+
 bool matches(const std::string& pattern, const std::string& name) { return fnmatch(pattern.c_str(), name.c_str(), 0) == 0; }
 
-bool isRemote(const std::string& text) { return text.starts_with("skua:"); }
-
-Result<std::string> remotePath(const std::string& text) {
-    std::string path = isRemote(text) ? text.substr(5) : text;
-    if (path.empty() && isRemote(text)) path = "/";
-    if (path.empty() || path[0] != '/')
-        return Error(Code::Invalid, "\"" + text + "\" is not a path in SkuaFS; write /dir/file or skua:/dir/file");
-    return path;
-}
-
-client::Owner ourOwner() {
-    client::Owner owner;
-    owner.uid = getuid();
-    owner.gid = getgid();
-    return owner;
-}
+client::Owner ourOwner() { return {getuid(), getgid()}; }
 
 std::string humanBytes(u64 bytes) {
     const char* units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
@@ -168,15 +172,6 @@ std::string humanBytes(u64 bytes) {
     for (; n >= 1024 && unit < 6; unit++) n /= 1024;
     char text[32];
     std::snprintf(text, sizeof text, unit == 0 ? "%.0f %s" : "%.1f %s", n, units[unit]);
-    return text;
-}
-
-std::string humanTime(Wall wall) {
-    const std::time_t seconds = static_cast<std::time_t>(wall.value / kSecond);
-    std::tm tm{};
-    localtime_r(&seconds, &tm);
-    char text[32];
-    std::strftime(text, sizeof text, "%Y-%m-%d %H:%M", &tm);
     return text;
 }
 

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 #include "client/process.h"
-#include "client/vfs/paths/files.h"
+#include "client/tree/walk.h"
 #include "core/base/flags.h"
 #include "core/base/values.h"
 
@@ -24,8 +24,10 @@ namespace skua::cli {
 
 using client::Client;
 using client::FileSystem;
+using client::isRemote;
+using client::remotePath;
 
-inline constexpr int kFine = 0, kFailed = 1, kUsage = 2, kInterrupted = 130;
+inline constexpr int kFine = 0, kFailed = 1, kUsage = 2;
 
 struct Settings {
     std::string config; // --config
@@ -58,11 +60,13 @@ public:
 
 // --- for commands ----------------------------------------------------------------------------------------------
 
-// Prints "skua: message" to stderr; gives kFailed.
 // What print() left in the buffer goes out now; if it cannot, the process says so and ends with 1.
 void flushOutput(bool fine = true);
+// The program that read our output has enough: ends with 1, silently.
+[[noreturn]] void pipeClosed();
 // The message of an error; where its detail says why, not the vaguer words of its code before it.
 std::string told(const Error& error);
+// Prints "skua: message" to stderr; gives kFailed.
 int fail(const Error& error);
 int fail(const std::string& message);
 int usage(const std::string& message);
@@ -86,9 +90,15 @@ int withClientCode(const Settings& settings, const std::function<Task<int>(Clien
 // `limits`: of metadata requests.
 int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits = {});
 
-// "skua:/a" -> "/a"; a bare "/a" too. Invalid: it is no remote path.
-Result<std::string> remotePath(const std::string& text);
-bool isRemote(const std::string& text); // begins with "skua:"
+// Runs `work` with a path as the user wrote it. One that is no path in SkuaFS is a usage error.
+using PathWork = std::function<Task<Result<>>(FileSystem&, std::string)>;
+int forPath(const Settings& settings, const std::string& text, const PathWork& work);
+// The same with several paths, in order. It goes on after a failure, and fails in the end.
+int forEachPath(const Settings& settings, const std::vector<std::string>& texts, const PathWork& work);
+// A walk that reports on stderr each directory that it cannot list.
+inline client::Walk reportingWalk(u32 depth_most = ~0u) {
+    return {[](const Error& error) { fail(error); }, depth_most};
+}
 
 // As a shell takes it, and as ls(1) shows it: 'my file', 'a'$'\n''b'; unchanged where nothing is special. What is no
 // UTF-8, and control characters, become $'\ooo'.
@@ -98,8 +108,6 @@ std::string shownName(const std::string& name);
 
 // Like a shell's: * ? [a-z].
 bool matches(const std::string& pattern, const std::string& name);
-using skua::parseBytes;
-using skua::parseDuration;
 client::Owner ourOwner();          // of new files: the user who runs us
 std::string humanBytes(u64 bytes); // "1.5 GiB"
 std::string humanTime(Wall wall);  // "2026-11-22 13:05"

@@ -2,9 +2,11 @@
 // an interrupted copy has no name yet.
 #pragma once
 
-#include <string>
+#include "client/tree/copy/local_files.h"
 
 namespace skua::cli {
+
+using client::Temporary; // An interrupt removes these files.
 
 void handleInterrupts();
 
@@ -16,21 +18,6 @@ public:
     ~DelayedInterrupt();
     DelayedInterrupt(const DelayedInterrupt&) = delete;
     static bool pending();
-};
-
-// A local file that goes away if we are interrupted. Any number; those past 64 at once are not remembered.
-class Temporary {
-public:
-    explicit Temporary(std::string path);
-    ~Temporary(); // removes it, unless kept
-    Temporary(const Temporary&) = delete;
-    const std::string& path() const { return path_; }
-    void keep(); // it has its final name
-
-private:
-    std::string path_;
-    int slot_ = -1;
-    bool kept_ = false;
 };
 
 } // namespace skua::cli

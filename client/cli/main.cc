@@ -20,15 +20,13 @@ int main(int argc, char** argv) {
                 "/etc/skua/skua.conf, the local cluster's)");
     root.requireCommand();
     Commands all(root, settings);
-    addCluster(all);
-    addSetup(all);
-    addStatus(all);
-    addTop(all);
-    addMount(all);
-    addFileCommands(all);
-    addBench(all);
-    addAdmin(all);
-    addInternal(all);
+    // --help lists the commands in this order.
+    for (auto* add :
+         {addCluster,     addSetup,     addStatus,  addTop,       addMount, addCp,       addPut,      addCat,   addLs,
+          addTree,        addFind,      addStat,    addDu,        addDf,    addMkdir,    addRmdir,    addMv,    addRm,
+          addLn,          addTouch,     addChmod,   addChown,     addXattr, addVersions, addUndelete, addPurge, addPolicy,
+          addPolicyApply, addBenchDisk, addBenchIo, addBenchMeta, addAdmin, addInternal})
+        add(all);
     root.example("skua cluster up && skua cp -r /etc skua:/etc && skua ls -l /etc");
     root.parse(argc, argv);
     // These would otherwise act on another cluster than the one that the user has named.

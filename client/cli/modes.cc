@@ -65,9 +65,10 @@ u32 ourUmask() {
 
 client::Creator ourCreator(std::optional<u32> mode) { return {ourOwner(), mode, ourUmask() | 022}; }
 
-Result<u32> parseOctalMode(const std::string& text) {
+Result<std::optional<u32>> givenMode(const Flags& flags, const std::string& text) {
+    if (!flags.given("--mode")) return std::optional<u32>();
     const auto mode = applyMode(text, 0);
-    if (mode && text.find_first_not_of("01234567") == text.npos) return mode;
+    if (mode && text.find_first_not_of("01234567") == text.npos) return std::optional(*mode);
     return Error(Code::Invalid, "--mode " + text + ": write an octal number, as 644");
 }
 

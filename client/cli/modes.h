@@ -3,7 +3,7 @@
 
 #include <string>
 #include "client/vfs/paths/access.h"
-#include "core/base/result.h"
+#include "core/base/flags.h"
 
 namespace skua::cli {
 
@@ -15,7 +15,7 @@ Result<u32> applyMode(const std::string& text, u32 mode, u32 umask = 0);
 u32 ourUmask();
 // The user who runs the command. Without a default ACL, only the owner may write to new files, whatever the umask allows.
 client::Creator ourCreator(std::optional<u32> mode = {});
-// The value of --mode: "644".
-Result<u32> parseOctalMode(const std::string& text);
+// The value of --mode, such as "644"; none if the option was not given.
+Result<std::optional<u32>> givenMode(const Flags& flags, const std::string& text);
 
 } // namespace skua::cli

@@ -4,22 +4,18 @@
 #include <filesystem>
 #include <fstream>
 #include <sstream>
+#include "client/mounts/mount_table.h"
 
 namespace skua::cli {
 
 namespace {
 
+using client::tableWord;
+
 struct MountLine {
     std::string device, root, point, source; // `root`: the directory of the file system that is seen at `point`
     bool ours = false;
 };
-
-// The kernel writes a space as \040.
-std::string withoutEscapes(std::string text) {
-    for (std::size_t at = text.find('\\'); at != text.npos && at + 3 < text.size(); at = text.find('\\', at + 1))
-        text.replace(at, 4, 1, static_cast<char>(std::strtol(text.substr(at + 1, 3).c_str(), nullptr, 8)));
-    return text;
-}
 
 std::vector<MountLine> mountTable() {
     std::vector<MountLine> all;
@@ -30,7 +26,7 @@ std::vector<MountLine> mountTable() {
         words >> word >> word >> device >> root >> point;
         while (words >> word && word != "-") continue;
         words >> type >> source;
-        all.push_back({device, withoutEscapes(root), withoutEscapes(point), withoutEscapes(source), type == "fuse.skua"});
+        all.push_back({device, tableWord(root), tableWord(point), tableWord(source), type == client::kMountType});
     }
     return all;
 }

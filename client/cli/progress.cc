@@ -1,5 +1,6 @@
 #include "client/cli/progress.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cstdio>
@@ -23,6 +24,12 @@ Task<> Progress::stop() {
     co_return Ok{};
 }
 
+Task<> Progress::during(Task<> work) {
+    start();
+    co_await std::move(work);
+    co_return co_await stop();
+}
+
 Task<> Progress::show() {
     for (u64 wait = kSecond;; wait = kSecond / 4) {
         auto stopped = stop_.wait(clock_, wait);
@@ -42,10 +49,7 @@ void Progress::line() const {
         std::string bar(24, '-');
         std::fill_n(bar.begin(), static_cast<std::ptrdiff_t>(part * 24), '#');
         const u64 left = rate > 0 ? static_cast<u64>(static_cast<double>(bytes_total - std::min(bytes, bytes_total)) / rate) : 0;
-        char tail[48];
-        std::snprintf(tail, sizeof tail, " %3.0f%%  %llu:%02llu left", part * 100, static_cast<unsigned long long>(left / 60),
-                      static_cast<unsigned long long>(left % 60));
-        text = "[" + bar + "]" + tail + "  ";
+        text = fmt::format("[{}] {:3.0f}%  {}:{:02} left  ", bar, part * 100, left / 60, left % 60);
     }
     text += humanBytes(bytes) + ", " + std::to_string(files) + " " + counted + ", " + humanBytes(static_cast<u64>(rate)) + "/s";
     std::fprintf(stderr, "\r%s\033[K", text.c_str());

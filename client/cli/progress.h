@@ -1,19 +1,17 @@
 // Progress: one line on a terminal, rewritten, for what takes over a second: bytes, files, rate, time left.
 #pragma once
 
-#include "core/async/sync.h"
-#include "core/base/types.h"
+#include "client/tree/walk.h"
 
 namespace skua::cli {
 
-class Progress {
+class Progress : public client::Tally {
 public:
     explicit Progress(Clock& clock); // shows nothing unless stderr is a terminal
     void start();
-    Task<> stop(); // and wipes the line
+    Task<> stop();              // and wipes the line
+    Task<> during(Task<> work); // starts, awaits the work, and stops
 
-    u64 bytes = 0, files = 0;
-    u64 bytes_total = 0; // 0: not known
     const char* counted = "files";
     double seconds() const;
 

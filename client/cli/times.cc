@@ -1,8 +1,8 @@
 #include "client/cli/times.h"
 
 #include <fmt/format.h>
-#include <cstdio>
 #include <ctime>
+#include "client/cli/command.h"
 #include "client/vfs/paths/file_time.h"
 
 namespace skua::cli {
@@ -50,6 +50,13 @@ bool calendar(const std::string& text, std::size_t& at, std::tm& tm, u64& ns) {
     return digits(text, at, 2, tm.tm_sec) && fraction(text, at, ns);
 }
 
+std::string localTime(Wall wall, const char* format) {
+    const auto seconds = static_cast<std::time_t>(wall.value / kSecond);
+    std::tm tm{};
+    char text[32];
+    return {text, std::strftime(text, sizeof text, format, localtime_r(&seconds, &tm))};
+}
+
 } // namespace
 
 Result<Wall> parseTime(const std::string& text) {
@@ -81,12 +88,8 @@ Result<Wall> parseTime(const std::string& text) {
     return client::wallOf({static_cast<time_t>(seconds), static_cast<long>(ns)});
 }
 
-std::string exactTime(Wall wall) {
-    const auto seconds = static_cast<std::time_t>(wall.value / kSecond);
-    std::tm tm{};
-    char text[32];
-    std::strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", localtime_r(&seconds, &tm));
-    return fmt::format("{}.{:09}", text, wall.value % kSecond);
-}
+std::string humanTime(Wall wall) { return localTime(wall, "%Y-%m-%d %H:%M"); }
+
+std::string exactTime(Wall wall) { return fmt::format("{}.{:09}", localTime(wall, "%Y-%m-%dT%H:%M:%S"), wall.value % kSecond); }
 
 } // namespace skua::cli

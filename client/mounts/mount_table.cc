@@ -11,20 +11,6 @@ namespace skua::client {
 
 namespace {
 
-// Both tables write a space as "\040".
-std::string tableWord(const std::string& text) {
-    std::string out;
-    for (std::size_t i = 0; i < text.size(); i++) {
-        if (text[i] == '\\' && i + 3 < text.size()) {
-            out += static_cast<char>(std::strtol(text.substr(i + 1, 3).c_str(), nullptr, 8));
-            i += 3;
-        } else {
-            out += text[i];
-        }
-    }
-    return out;
-}
-
 bool inUtab(const std::string& point) {
     std::ifstream in("/run/mount/utab");
     for (std::string word; in >> word;)
@@ -33,6 +19,12 @@ bool inUtab(const std::string& point) {
 }
 
 } // namespace
+
+std::string tableWord(std::string text) {
+    for (std::size_t at = text.find('\\'); at != text.npos && at + 3 < text.size(); at = text.find('\\', at + 1))
+        text.replace(at, 4, 1, static_cast<char>(std::strtol(text.substr(at + 1, 3).c_str(), nullptr, 8)));
+    return text;
+}
 
 MountLine mountLineOf(const std::string& point) {
     constexpr std::string_view kOwner = ",user_id=";

@@ -14,6 +14,9 @@ namespace skua::client {
 
 inline constexpr const char* kMountType = "fuse.skua";
 
+// Undoes the escapes of the mount tables, which write a space as "\040".
+std::string tableWord(std::string text);
+
 struct MountLine {
     std::string source, type; // the type is empty if nothing is mounted
     uid_t owner = 0;          // the user who has mounted a FUSE file system

@@ -70,7 +70,7 @@ Result<Version> versionAt(const std::vector<Version>& versions, const std::vecto
 
 // A new file with the version's bytes, and with the owner, permissions and extended attributes of the file that had them.
 Task<Result<>> copyVersion(FileSystem& fs, Version version, Place to) {
-    Metadata& metadata = fs.client().metadata;
+    Metadata& metadata = fs.metadata();
     Result<shard::Open::Reply> opened = Code::NotFound;
     if (isEntry(version)) {
         opened = co_await metadata.open(version.inode);
@@ -90,7 +90,7 @@ Task<Result<>> copyVersion(FileSystem& fs, Version version, Place to) {
     options.mtime = was.mtime;
     options.replace = to.exists();
     CO_TRY(options.xattrs, co_await xattrsOf(metadata, was));
-    std::erase_if(options.xattrs, [](const shard::Xattr& xattr) { return xattr.name == "security.capability"; });
+    std::erase_if(options.xattrs, isCapability);
     ReaderSource source(reader);
     CO_TRY_OK(co_await fs.putFileAt(to.dir, to.name, std::move(options), source));
     co_return Ok{};
@@ -102,13 +102,13 @@ Task<Result<>> restoreAndMove(Metadata& metadata, Place from, Version version, P
     CO_TRY_OK(co_await metadata.undelete(from.dir, from.name, version.until, version.inode, from.dir, between));
     RenameFlags flags;
     flags.no_replace = !to.exists();
-    const auto moved = co_await metadata.rename(from.dir, between, to.dir, to.name, version.inode, flags);
-    if (!moved) co_return withPath(moved.error(), "the version is now " + joinPath(parentOf(from.path), between));
+    CO_TRY_OK_AT("the version is now " + joinPath(parentOf(from.path), between),
+                 co_await metadata.rename(from.dir, between, to.dir, to.name, version.inode, flags));
     co_return Ok{};
 }
 
 Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place to) {
-    Metadata& metadata = fs.client().metadata;
+    Metadata& metadata = fs.metadata();
     const bool same_file = to.exists() && to.attributes->inode == version.inode;
     if (!isEntry(version)) {
         if (!same_file) co_return co_await copyVersion(fs, version, to);
@@ -147,7 +147,7 @@ Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> ver
 }
 
 Task<Result<std::string>> undelete(FileSystem& fs, UndeleteRequest wanted) {
-    Metadata& metadata = fs.client().metadata;
+    Metadata& metadata = fs.metadata();
     CO_TRY(const auto versions, co_await fs.versions(wanted.path));
     CO_TRY(const Place from, co_await resolve(metadata, wanted.path, Follow::kNotLast));
     CO_TRY(const Version version, co_await chooseVersion(metadata, versions, from, wanted));
@@ -155,8 +155,7 @@ Task<Result<std::string>> undelete(FileSystem& fs, UndeleteRequest wanted) {
     if (!wanted.to.empty()) { CO_TRY(to, co_await resolve(metadata, wanted.to, Follow::kNotLast)); }
     const bool may_replace = wanted.to.empty() && (wanted.number > 0 || wanted.at) && !version.directory && !to.isDirectory();
     if (to.exists() && !may_replace) co_return withPath(Error::exists(to.attributes->inode), to.path);
-    const auto done = co_await restoreVersion(fs, from, version, to);
-    if (!done) co_return withPath(done.error(), to.path);
+    CO_TRY_OK_AT(to.path, co_await restoreVersion(fs, from, version, to));
     co_return to.path;
 }
 

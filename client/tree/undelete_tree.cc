@@ -133,7 +133,7 @@ private:
     // If the directory's attributes leave no room for it, only a repeated call is affected.
     Task<Result<>> storePlan(InodeId dir) {
         const std::string name = kUndeleteXattr, text = plan_.text();
-        const auto stored = co_await metadata_.setXattr(dir, name, text, shard::XattrMode::kAny);
+        const auto stored = co_await storeXattr(metadata_, dir, name, text);
         if (!stored && stored.code() != Code::NoSpace) co_return withPath(stored.error(), wanted_.path);
         co_return Ok{};
     }

@@ -1,6 +1,8 @@
 #include "client/tree/walk.h"
 
-namespace skua::cli {
+#include <sys/stat.h>
+
+namespace skua::client {
 
 namespace {
 
@@ -22,30 +24,22 @@ Task<> runAfter(Walking& w, Walked at) {
 }
 
 Task<> walkInto(Walking& w, Walked at) {
-    const bool go = w.walk.enter(at);
+    const bool go = !w.walk.enter || w.walk.enter(at);
     if (w.walk.after) {
-        auto permit = w.permits.acquire();
-        co_await permit;
+        co_await w.permits.acquire();
         w.tasks.spawn(runAfter(w, at));
     }
     if (!at.attributes.inode.isDirectory()) co_return Ok{};
     if (go && at.depth < w.walk.depth_most) {
         auto all = co_await w.fs.listIn(at.attributes.inode, at.path);
         if (!all && all.code() != Code::NotFound) {
-            fail(all.error());
+            if (w.walk.unreadable) w.walk.unreadable(all.error());
             w.walk.failures++;
         }
         for (std::size_t i = 0; all && i < all->size() && w.result; i++) {
-            const client::Listed& e = (*all)[i];
+            const Listed& e = (*all)[i];
             if (!e.attributes) continue;
-            Walked below;
-            below.path = client::joinPath(at.path, e.name);
-            below.name = e.name;
-            below.depth = at.depth + 1;
-            below.last = i + 1 == all->size();
-            below.index = i;
-            below.of = all->size();
-            below.attributes = *e.attributes;
+            Walked below{joinPath(at.path, e.name), e.name, *e.attributes, at.attributes.inode, at.depth + 1, i, all->size()};
             co_await walkInto(w, std::move(below));
         }
     }
@@ -53,37 +47,37 @@ Task<> walkInto(Walking& w, Walked at) {
     co_return Ok{};
 }
 
+// An inode that has vanished meanwhile is no error.
+Task<Result<>> awaitChange(Task<Result<Attributes>> change, std::string path) {
+    const auto done = co_await std::move(change);
+    if (!done && done.code() != Code::NotFound) co_return withPath(done.error(), path);
+    co_return Ok{};
+}
+
+Task<Result<>> noChange() { co_return Ok{}; }
+
 } // namespace
 
 Task<Result<>> walkTree(FileSystem& fs, std::string path, Walk& walk) {
-    CO_TRY(client::Place place, co_await client::resolveExisting(fs.client().metadata, path, client::Follow::kLast));
-    Walked top;
-    top.path = place.path;
-    top.name = path;
-    top.attributes = *place.attributes;
+    CO_TRY(Place place, co_await resolveExisting(fs.metadata(), path, Follow::kLast));
+    Walked top{place.path, path, *place.attributes, place.dir};
     Walking walking{fs, walk};
     co_await walkInto(walking, std::move(top));
     co_await walking.tasks.all();
     co_return walking.result;
 }
 
-Task<Result<>> changeAttributes(Client& client, std::string path, bool recursive,
-                                std::function<std::optional<shard::SetAttr>(const Walked&)> change) {
-    struct One {
-        static Task<Result<>> set(Client& client, std::optional<shard::SetAttr> request, std::string path) {
-            if (!request) co_return Ok{};
-            auto done = co_await client.metadata.setAttr(*request);
-            if (!done && done.code() != Code::NotFound) co_return client::withPath(done.error(), path);
-            co_return Ok{};
-        }
+Task<Result<>> changeModes(FileSystem& fs, std::string path, Walk& walk, std::function<u32(u32)> modeFor) {
+    walk.after = [&fs, modeFor](const Walked& w) {
+        const Attributes& a = w.attributes;
+        return S_ISLNK(a.mode) ? noChange() : awaitChange(fs.chmod(a.inode, modeFor(a.mode)), w.path);
     };
-    FileSystem fs(client);
-    Walk walk;
-    walk.depth_most = recursive ? ~0u : 0;
-    walk.enter = [](const Walked&) { return true; };
-    walk.after = [&](const Walked& w) { return One::set(client, change(w), w.path); };
-    auto done = co_await walkTree(fs, path, walk);
-    co_return done;
+    return walkTree(fs, std::move(path), walk);
 }
 
-} // namespace skua::cli
+Task<Result<>> changeOwners(FileSystem& fs, std::string path, Walk& walk, std::optional<u32> uid, std::optional<u32> gid) {
+    walk.after = [&fs, uid, gid](const Walked& w) { return awaitChange(fs.chown(w.attributes, uid, gid), w.path); };
+    return walkTree(fs, std::move(path), walk);
+}
+
+} // namespace skua::client

@@ -259,7 +259,7 @@ Task<Result<>> File::create(const Call& call, NodePtr dir, std::string name, int
         CO_TRY(node, co_await vfs_.names.makeOurs(dir, name, is->mode, is->owner, flags & O_TRUNC));
         madeHere_ = node->handles == 0;
     }
-    if (madeHere_) node->xattrs = is->acls;
+    if (madeHere_) node->xattrs = client::rowsOf(is->acls);
     node->handles++;
     created_ = true;
     begin(call, node, flags);

@@ -313,7 +313,7 @@ Task<Result<Attributes>> Names::makeEmpty(InodeId dir, std::string name, Inherit
         request.mode = is.mode;
         request.uid = is.owner.uid;
         request.gid = is.owner.gid;
-        request.xattrs = is.acls;
+        request.xattrs = client::rowsOf(is.acls);
         request.content.content = id.content();
         request.content.inline_bytes.emplace();
         if (vfs_.givesTimes()) request.birth = request.atime = request.mtime = request.ctime = vfs_.now();

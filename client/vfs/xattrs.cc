@@ -105,7 +105,7 @@ auto findOurs(Node& node, const std::string& name) {
 
 Result<> checkSupported(const Vfs& vfs, const std::string& name) {
     if (vfs.options.acl && isAcl(name)) return Ok{};
-    if (!name.starts_with("system.") && name != "security.selinux" && !name.starts_with("security.SMACK64")) return Ok{};
+    if (!isAcl(name) && client::isStoredXattr(name)) return Ok{};
     return Error(Code::NotSupported, "the extended attribute " + name);
 }
 
@@ -160,9 +160,8 @@ Task<Result<std::vector<std::string>>> listXattr(Vfs& vfs, NodePtr node) {
         for (const auto& x : node->xattrs) names.push_back(x.name);
         co_return names;
     }
-    CO_TRY(names, co_await vfs.client.metadata.listXattr(node->id));
-    std::erase_if(names,
-                  [&](const std::string& name) { return (!vfs.options.acl && isAcl(name)) || name == client::kUndeleteXattr; });
+    CO_TRY(names, co_await client::xattrNamesOf(vfs.client.metadata, node->id));
+    if (!vfs.options.acl) std::erase_if(names, isAcl);
     co_return names;
 }
 

@@ -38,6 +38,8 @@ def wrong_layers_wire_types_and_dangerous_defaults_are_found():
         return len(said)
     assert found(lint.check_client_layers, "client/data/a.cc", '#include "client/vfs/vfs.h"\n#include "client/map/cluster.h"') == 1
     assert found(lint.check_wire_types, "fuse/a.cc", "shard::SetAttr set; cdc::MakeDir make;") == 2
+    assert found(lint.check_wire_types, "client/cli/files/a.cc", '#include "shard/messages.h"\nshard::Xattr x; // cdc::MakeDir') == 2
+    assert found(lint.check_wire_types, "client/tree/a.cc", '#include "shard/messages.h"\nshard::Xattr x;') == 0
     assert found(lint.check_default_arguments, "Task<> f(InodeId a = {}, Remover b = {});") == 1
 
 

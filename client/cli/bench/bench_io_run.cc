@@ -2,6 +2,7 @@
 #include "client/cli/bench/bench_io.h"
 #include "client/cli/interrupt.h"
 #include "client/data/edit.h"
+#include "client/tree/remove.h"
 #include "core/base/random.h"
 
 namespace skua::cli {
@@ -257,7 +258,7 @@ Task<Result<std::vector<IoResult>>> IoBench::measure() {
 
 Task<Result<>> IoBench::cleanUp() {
     Result<u64> removed = u64{0};
-    if (!dir_.empty()) removed = co_await writer_.fs.removeTree(dir_, true);
+    if (!dir_.empty()) removed = co_await client::removeTree(writer_.fs, dir_, true);
     // The clients' long polls end only with the connections, which all three share.
     for (Client* one : {&writer_.client, &reader_.client, &process_.client()}) one->stop();
     co_await process_.pool().stop();

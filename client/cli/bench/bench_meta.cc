@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
 #include "client/cli/bench/bench_common.h"
+#include "client/tree/remove.h"
 
 namespace skua::cli {
 
@@ -31,6 +32,14 @@ struct Run {
     Result<> result = Ok{};
 };
 
+Task<Result<>> create(Run& run, InodeId dir, std::string name, std::string bytes) {
+    client::MemorySource source(std::move(bytes));
+    client::PutOptions put;
+    put.owner = ourOwner();
+    CO_TRY_OK(co_await run.fs.putFileAt(dir, name, put, source));
+    co_return Ok{};
+}
+
 Task<Result<>> once(Run& run, InodeId dir, std::string name) {
     client::Metadata& m = run.client.metadata;
     const std::string& op = run.flags.op;
@@ -44,21 +53,8 @@ Task<Result<>> once(Run& run, InodeId dir, std::string name) {
     } else if (op == "unlink") {
         CO_TRY_OK(co_await m.unlink(dir, name));
     } else {
-        client::MemorySource source(run.bytes);
-        client::PutOptions put;
-        put.owner = ourOwner();
-        CO_TRY_OK(co_await run.fs.putFileAt(dir, name, put, source));
+        CO_TRY_OK(co_await create(run, dir, name, run.bytes));
     }
-    co_return Ok{};
-}
-
-// What an operation needs is made outside of what is measured.
-Task<Result<>> prepare(Run& run, InodeId dir, std::string name) {
-    if (run.flags.op != "rename" && run.flags.op != "unlink") co_return Ok{};
-    client::MemorySource source("");
-    client::PutOptions put;
-    put.owner = ourOwner();
-    CO_TRY_OK(co_await run.fs.putFileAt(dir, name, put, source));
     co_return Ok{};
 }
 
@@ -68,7 +64,8 @@ Task<> lane(Run& run) {
         const u64 number = run.next++;
         const std::string name = "n" + std::to_string(number);
         const InodeId dir = run.inodes[number % run.inodes.size()];
-        auto ready = co_await prepare(run, dir, name);
+        Result<> ready = Ok{}; // What an operation needs is made outside of what is measured.
+        if (run.flags.op == "rename" || run.flags.op == "unlink") ready = co_await create(run, dir, name, "");
         const u64 started = run.client.clock.now().value;
         auto done = co_await once(run, dir, name);
         if (!ready) run.result = ready;
@@ -127,7 +124,7 @@ Task<int> benchMeta(Client& client, const MetaFlags& flags) {
     Run run{client, FileSystem(client), flags, {}, {}, 0, 0, std::string(flags.size, 'm'), {}, Ok{}};
     auto done = co_await measure(run);
     if (!run.dir.empty() && !flags.keep) {
-        auto gone = co_await run.fs.removeTree(run.dir, true);
+        auto gone = co_await client::removeTree(run.fs, run.dir, true);
         if (done && !gone) done = gone.error();
     }
     co_return done ? kFine : fail(done.error());

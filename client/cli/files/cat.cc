@@ -8,6 +8,7 @@ namespace {
 
 Task<int> cat(client::Process& process, std::vector<std::string> paths) {
     FileSystem fs(process.client());
+    const client::OutOptions out{.fd = 1, .pipeClosed = pipeClosed};
     int code = kFine;
     for (const std::string& text : paths) {
         auto path = remotePath(text);
@@ -17,9 +18,7 @@ Task<int> cat(client::Process& process, std::vector<std::string> paths) {
             code = fail(reader.error());
             continue;
         }
-        OutOptions out;
-        out.fd = 1;
-        auto copied = co_await copyOut(process.ring(), **reader, out);
+        auto copied = co_await client::copyOut(process.ring(), **reader, out);
         if (!copied) code = fail(client::withPath(copied.error(), *path));
     }
     co_return code;

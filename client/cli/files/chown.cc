@@ -1,11 +1,7 @@
 // chown: owner and group.
 #include <grp.h>
 #include <pwd.h>
-#include <cstdlib>
 #include "client/cli/all.h"
-#include "client/cli/each.h"
-#include "client/tree/walk.h"
-#include "client/vfs/paths/privileges.h"
 
 namespace skua::cli {
 
@@ -39,20 +35,6 @@ Result<Ids> idsOf(const std::string& text) {
     return ids;
 }
 
-Task<Result<>> chown(Client& client, std::string path, Ids ids, bool recursive) {
-    const auto change = [ids](const Walked& w) -> std::optional<shard::SetAttr> {
-        shard::SetAttr set;
-        set.inode = w.attributes.inode;
-        set.uid = ids.uid;
-        set.gid = ids.gid;
-        const u32 mode = w.attributes.mode, less = client::withoutPrivileges(mode, true);
-        if (less != mode) set.mode = less & 07777;
-        return set;
-    };
-    auto done = co_await changeAttributes(client, path, recursive, change);
-    co_return done;
-}
-
 } // namespace
 
 void addChown(Commands& all) {
@@ -65,8 +47,10 @@ void addChown(Commands& all) {
     Flags& f = all.add("chown", "Changes owner and group", "skua chown alice:staff /home/alice", [&all, o] {
         auto ids = idsOf(o->owner);
         if (!ids) return usage(ids.error().detail);
-        return forEachPath(all.settings, o->paths,
-                           [&](Client& client, std::string path) { return chown(client, std::move(path), *ids, o->recursive); });
+        client::Walk walk = reportingWalk(o->recursive ? ~0u : 0);
+        return forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
+            return client::changeOwners(fs, path, walk, ids->uid, ids->gid);
+        });
     });
     f.positional("OWNER", o->owner, "USER, USER:GROUP or :GROUP, as names or numbers");
     f.positional("PATH", o->paths, "Paths in SkuaFS");

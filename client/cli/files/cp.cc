@@ -1,8 +1,9 @@
 // cp: files and trees into skua, out of it and within it.
 #include <fmt/format.h>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
+#include "client/cli/modes.h"
+#include "client/cli/progress.h"
 #include "client/tree/copy/copier.h"
 
 namespace skua::cli {
@@ -12,17 +13,15 @@ namespace {
 constexpr std::size_t kShown = 50; // failures
 constexpr u32 kMostJobs = 256;
 
-int copy(const Settings& settings, CopyOptions options, std::vector<std::string> paths, bool json) {
+int copy(const Settings& settings, client::CopyOptions options, std::vector<std::string> paths, bool json) {
     if (paths.size() < 2)
         return usage("the destination is missing; write skua cp SOURCE... DEST, such as skua cp FILE skua:/path");
     const std::string target = paths.back();
     paths.pop_back();
-    bool remote = isRemote(target);
     for (const auto& p : paths) {
         if (p.empty()) return usage("a path is empty");
         if (!isRemote(p) && !isRemote(target))
             return usage(fmt::format("{} and {} are both local files; write skua:/path for a path in SkuaFS", p, target));
-        remote = remote || isRemote(p);
     }
     if (target.empty()) return usage("a path is empty");
     if (options.jobs < 1 || options.jobs > kMostJobs) {
@@ -33,24 +32,25 @@ int copy(const Settings& settings, CopyOptions options, std::vector<std::string>
         return usage("--update compares sizes and times, which standard input and output do not have");
     if (options.verify && target == "-") return usage("--verify cannot read standard output back");
     if (json && target == "-") return usage("--json would mix with the file on standard output");
+    options.creator = ourCreator();
+    options.pipeClosed = pipeClosed;
     return withProcess(settings, [&](client::Process& process) {
-        Copier copier(process, options);
-        const bool fine = process.run(copier.run(paths, target));
-        const auto& failures = copier.failures();
+        Progress progress(process.ring());
+        client::Copier copier(process.client(), process.ring(), options, progress);
+        process.run(progress.during(copier.run(paths, target)));
+        std::vector<std::string> failures;
+        for (const client::CopyFailure& one : copier.failures())
+            failures.push_back(std::holds_alternative<Error>(one) ? told(std::get<Error>(one)) : std::get<std::string>(one));
         for (std::size_t i = 0; i < failures.size() && i < kShown; i++) fail(failures[i]);
         if (failures.size() > kShown) fail("... and " + std::to_string(failures.size() - kShown) + " more failures");
         const std::vector<std::string> unkept = copier.unkept().lines();
         for (const std::string& line : unkept) fail(line);
         if (json) {
-            nlohmann::json out = {{"files", copier.progress().files},
-                                  {"bytes", copier.progress().bytes},
-                                  {"skipped", copier.skipped()},
-                                  {"seconds", copier.progress().seconds()},
-                                  {"not_kept", unkept},
-                                  {"failures", failures}};
+            nlohmann::json out = {{"files", progress.files},       {"bytes", progress.bytes}, {"skipped", copier.skipped()},
+                                  {"seconds", progress.seconds()}, {"not_kept", unkept},      {"failures", failures}};
             print(out);
         }
-        return fine ? kFine : kFailed;
+        return failures.empty() ? kFine : kFailed;
     });
 }
 
@@ -58,7 +58,7 @@ int copy(const Settings& settings, CopyOptions options, std::vector<std::string>
 
 void addCp(Commands& all) {
     struct Options {
-        CopyOptions copy;
+        client::CopyOptions copy;
         std::vector<std::string> paths;
         bool json = false;
     };

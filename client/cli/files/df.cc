@@ -4,6 +4,7 @@
 #include "client/cli/all.h"
 #include "client/cli/status/repairs.h"
 #include "client/cli/status/waiting_space.h"
+#include "client/tree/policy.h"
 
 namespace skua::cli {
 
@@ -17,17 +18,16 @@ struct DfFlags {
 // What limits new files in a directory.
 struct DirectoryLimits {
     client::FullSpan span;
-    std::optional<shard::Quota> quota;
+    client::QuotaUse quota;
 };
 
 // As with df(1), a file stands for its directory.
 Task<Result<DirectoryLimits>> limitsAt(Client& client, std::string path) {
     CO_TRY(const client::Place place, co_await client::resolveExisting(client.metadata, path, client::Follow::kLast));
     const InodeId dir = place.isDirectory() ? place.attributes->inode : place.dir;
-    const auto policy = co_await client.metadata.policyOf(dir, true);
-    if (!policy) co_return client::withPath(policy.error(), path);
-    DirectoryLimits limits{client::FullSpan(*policy), {}};
-    if (!policy->quota_root.none()) { CO_TRY(limits.quota, co_await client.metadata.quotas().get(policy->quota_root)); }
+    CO_TRY_AT(path, const auto policy, co_await client.metadata.policyOf(dir, true));
+    DirectoryLimits limits{client::FullSpan(policy), {}};
+    if (!policy.quota_root.none()) { CO_TRY(limits.quota, co_await client::quotaUse(client.metadata, policy.quota_root)); }
     co_return limits;
 }
 
@@ -63,7 +63,7 @@ Task<int> df(Client& client, std::string path, bool as_json) {
                           {"disks_full", s->disks_full}};
     const Geometry& scheme = span->geometry;
     out["scheme"] = {{"data", scheme.data}, {"parity", scheme.parity}};
-    const u64 quota = limits->quota ? limits->quota->limit.bytes : 0, used = quota ? limits->quota->used.bytes : 0;
+    const u64 quota = limits->quota.bytes_most, used = limits->quota.bytes;
     const u64 left = std::min(s->free_logical, quota - std::min(quota, used));
     if (quota) out["quota"] = {{"bytes", quota}, {"used_bytes", used}, {"free_bytes", left}};
     addWaitingSpace(out, *s, waiting);
@@ -77,10 +77,9 @@ Task<int> df(Client& client, std::string path, bool as_json) {
     const std::string files = fmt::format("files (scheme {}+{})", scheme.data, scheme.parity);
     print(sizesRow(files, s->capacity_logical, s->bytes, s->free_logical) + "\n");
     if (quota) print(sizesRow("quota", quota, used, left) + "\n");
-    print(std::to_string(s->files) + " files, " + std::to_string(s->directories) +
-          (s->directories == 1 ? " directory, " : " directories, ") + humanBytes(s->past_bytes) + " in past versions, " +
-          std::to_string(s->disks_up) + " of " + std::to_string(s->disks) + " disks up" +
-          (s->disks_full ? ", " + std::to_string(s->disks_full) + " full" : std::string()) + "\n");
+    print(fmt::format("{} files, {} director{}, {} in past versions, {} of {} disks up{}\n", s->files, s->directories,
+                      s->directories == 1 ? "y" : "ies", humanBytes(s->past_bytes), s->disks_up, s->disks,
+                      s->disks_full ? fmt::format(", {} full", s->disks_full) : ""));
     print(waitingSpaceText(out));
     co_return kFine;
 }

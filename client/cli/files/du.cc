@@ -2,7 +2,6 @@
 #include <nlohmann/json.hpp>
 #include <set>
 #include "client/cli/all.h"
-#include "client/tree/walk.h"
 
 namespace skua::cli {
 
@@ -31,14 +30,14 @@ Task<int> du(Client& client, const DuFlags& flags) {
         auto path = remotePath(text);
         if (!path) co_return usage(path.error().detail);
         std::vector<Total> totals(1);
-        Walk walk;
+        client::Walk walk = reportingWalk();
         auto say = [&](const std::string& what, const Total& t) {
             if (flags.json)
                 json.add(
                     {{"path", what}, {"size", t.size}, {"stored", t.stored}, {"files", t.files}, {"directories", t.directories}});
             else print((flags.bytes ? std::to_string(t.size) : humanBytes(t.size)) + "\t" + shownName(what) + "\n");
         };
-        walk.enter = [&](const Walked& w) {
+        walk.enter = [&](const client::Walked& w) {
             Total one;
             if (w.attributes.inode.isDirectory()) {
                 one.directories = 1;
@@ -53,13 +52,13 @@ Task<int> du(Client& client, const DuFlags& flags) {
             if (w.depth == 0) say(w.path, one);
             return true;
         };
-        walk.leave = [&](const Walked& w) {
+        walk.leave = [&](const client::Walked& w) {
             const Total t = totals.back();
             totals.pop_back();
             totals.back().add(t);
             if (!flags.summary || w.depth == 0) say(w.path, t);
         };
-        auto done = co_await walkTree(fs, *path, walk);
+        auto done = co_await client::walkTree(fs, *path, walk);
         if (!done) code = fail(done.error());
         if (walk.failures) code = kFailed;
     }

@@ -3,7 +3,6 @@
 #include <nlohmann/json.hpp>
 #include <unordered_map>
 #include "client/cli/all.h"
-#include "client/tree/walk.h"
 #include "client/cli/status/endangered.h"
 
 namespace skua::cli {
@@ -47,7 +46,7 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
     MissingBlocks missing;
     bool complete = true;
     if (flags.endangered) {
-        const std::function<void(const shard::EndangeredContent&)> keep = [&](const shard::EndangeredContent& c) {
+        const auto keep = [&](const auto& c) {
             Missing& m = missing[c.content.value];
             m.spans += c.spans;
             m.unreadable += c.unreadable;
@@ -58,9 +57,8 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
     }
     JsonList json;
     const u64 now = wallNow().value;
-    Walk walk;
-    walk.depth_most = flags.endangered && missing.empty() ? 0 : depth;
-    walk.enter = [&](const Walked& w) {
+    client::Walk walk = reportingWalk(flags.endangered && missing.empty() ? 0 : depth);
+    walk.enter = [&](const client::Walked& w) {
         const auto misses = missing.find(w.attributes.content.value);
         if (misses != missing.end()) misses->second.seen = true;
         else if (flags.endangered) return true;
@@ -83,7 +81,7 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
         }
         return true;
     };
-    auto done = co_await walkTree(fs, *path, walk);
+    auto done = co_await client::walkTree(fs, *path, walk);
     if (!done) co_return fail(done.error());
     if (flags.json) json.end();
     if (flags.endangered && *path == "/" && depth == ~0u && walk.failures == 0) tellPastOnes(missing);

@@ -5,16 +5,11 @@ namespace skua::cli {
 
 namespace {
 
-Task<Result<>> ln(Client& client, std::string target, std::string path, bool symbolic) {
-    FileSystem fs(client);
-    auto place = co_await client::resolve(client.metadata, path, client::Follow::kLast);
-    if (!place) co_return place.error();
-    if (place->isDirectory()) path = client::joinPath(path, client::lastName(target));
-    if (symbolic) {
-        CO_TRY_OK(co_await fs.symlink(target, path, ourOwner()));
-    } else {
-        CO_TRY_OK(co_await fs.link(target, path));
-    }
+Task<Result<>> ln(FileSystem& fs, std::string target, std::string path, bool symbolic) {
+    CO_TRY(const client::Place place, co_await client::resolve(fs.metadata(), path, client::Follow::kLast));
+    if (place.isDirectory()) path = client::joinPath(path, client::lastName(target));
+    if (!symbolic) co_return co_await fs.link(target, path);
+    CO_TRY_OK(co_await fs.symlink(target, path, ourOwner()));
     co_return Ok{};
 }
 
@@ -35,7 +30,7 @@ void addLn(Commands& all) {
             if (!existing) return usage(existing.error().detail);
             target = *existing;
         }
-        return withClient(all.settings, [&](Client& client) { return ln(client, target, *path, o->symbolic); });
+        return forPath(all.settings, *path, [&](FileSystem& fs, std::string at) { return ln(fs, target, at, o->symbolic); });
     });
     f.positional("TARGET", o->target, "The existing file, or the text of a symbolic link");
     f.positional("PATH", o->path, "New path in SkuaFS");

@@ -64,8 +64,7 @@ std::string columns(const std::vector<client::Listed>& all) {
     return text;
 }
 
-Task<Result<>> show(Client& client, const LsFlags& flags, const std::vector<client::Listed>& all, std::string dir,
-                    JsonList& json) {
+Task<> show(Client& client, const LsFlags& flags, const std::vector<client::Listed>& all, std::string dir, JsonList& json) {
     if (flags.json) {
         for (const auto& e : all) {
             nlohmann::json one = e.attributes ? toJson(*e.attributes) : nlohmann::json::object();
@@ -111,7 +110,7 @@ Task<int> ls(Client& client, const LsFlags& flags) {
         std::vector<client::Listed> all;
         std::string dir = client::parentOf(place->path);
         if (place->isDirectory() && !flags.directory) {
-            auto listed = co_await fs.list(place->path);
+            auto listed = co_await fs.listIn(place->attributes->inode, place->path);
             if (!listed) {
                 code = fail(listed.error());
                 continue;
@@ -120,18 +119,12 @@ Task<int> ls(Client& client, const LsFlags& flags) {
             dir = place->path;
             if (!flags.all && !flags.json) std::erase_if(all, [](const client::Listed& e) { return e.name.starts_with("."); });
         } else {
-            client::Listed one;
-            one.name = text;
-            one.inode = place->attributes->inode;
-            one.attributes = place->attributes;
-            if (flags.json) one.name = place->name;
-            all.push_back(std::move(one));
+            all.push_back({flags.json ? place->name : text, place->attributes->inode, place->attributes});
         }
         if (!flags.json && flags.paths.size() > 1 && place->isDirectory() && !flags.directory)
             print((first ? "" : "\n") + shownName(text) + ":\n");
         first = false;
-        auto shown = co_await show(client, flags, all, dir, json);
-        if (!shown) code = fail(shown.error());
+        co_await show(client, flags, all, dir, json);
     }
     if (flags.json) json.end();
     co_return code;

@@ -1,15 +1,12 @@
 // mkdir: directories.
 #include "client/cli/all.h"
-#include "client/cli/each.h"
 #include "client/cli/modes.h"
 
 namespace skua::cli {
 
 namespace {
 
-Task<Result<>> mkdir(Client& client, std::string path, std::optional<u32> mode, bool parents) {
-    const client::Creator creator = ourCreator(mode);
-    FileSystem fs(client);
+Task<Result<>> mkdir(FileSystem& fs, std::string path, client::Creator creator, bool parents) {
     CO_TRY_OK(co_await fs.mkdir(path, creator, parents));
     co_return Ok{};
 }
@@ -25,14 +22,11 @@ void addMkdir(Commands& all) {
     };
     auto o = std::make_shared<Options>();
     Flags& f = all.add("mkdir", "Makes directories", "skua mkdir -p /photos/2026/11", [&all, o] {
-        std::optional<u32> mode;
-        if (o->given->given("--mode")) {
-            const auto parsed = parseOctalMode(o->mode);
-            if (!parsed) return usage(parsed.error().detail);
-            mode = *parsed;
-        }
-        return forEachPath(all.settings, o->paths,
-                           [&](Client& client, std::string path) { return mkdir(client, std::move(path), mode, o->parents); });
+        const auto mode = givenMode(*o->given, o->mode);
+        if (!mode) return usage(mode.error().detail);
+        return forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
+            return mkdir(fs, std::move(path), ourCreator(*mode), o->parents);
+        });
     });
     o->given = &f;
     f.positional("PATH", o->paths, "Paths in SkuaFS");

@@ -1,4 +1,5 @@
 // policy get and set: how what is below a directory is stored.
+#include "client/tree/policy.h"
 #include <fmt/format.h>
 #include <algorithm>
 #include <filesystem>
@@ -133,35 +134,26 @@ std::string text(const Policy& p) {
     return out.empty() ? "  nothing\n" : out;
 }
 
-Task<Result<InodeId>> directory(Client& client, std::string path) {
-    CO_TRY(client::Place place, co_await client::resolveExisting(client.metadata, path, client::Follow::kLast));
-    if (!place.isDirectory())
-        co_return Error(Code::NotDirectory, place.path + " is not a directory; only directories have policies");
-    co_return place.attributes->inode;
-}
-
-Task<Result<>> get(Client& client, std::string path, bool as_json) {
-    CO_TRY(const InodeId dir, co_await directory(client, path));
-    auto policy = co_await client.metadata.getPolicy(dir);
-    if (!policy) co_return client::withPath(policy.error(), path);
-    Policy& resolved = policy->resolved;
+Task<Result<>> get(FileSystem& fs, std::string path, bool as_json) {
+    CO_TRY(client::DirectoryPolicy policy, co_await client::policyAt(fs.metadata(), path));
+    Policy& resolved = policy.resolved;
     nlohmann::json out;
     std::string usage;
     if (!resolved.quota_root.none()) {
-        CO_TRY(const shard::Quota quota, co_await client.metadata.quotas().get(resolved.quota_root));
-        resolved.quota_bytes = quota.limit.bytes;
-        resolved.quota_entries = quota.limit.inodes;
-        out["quota"] = {{"used_bytes", quota.used.bytes}, {"used_entries", quota.used.inodes}};
+        CO_TRY(const client::QuotaUse quota, co_await client::quotaUse(fs.metadata(), resolved.quota_root));
+        resolved.quota_bytes = quota.bytes_most;
+        resolved.quota_entries = quota.entries_most;
+        out["quota"] = {{"used_bytes", quota.bytes}, {"used_entries", quota.entries}};
         usage = fmt::format("used of the quota{}:\n  bytes={} ({})\n  entries={}\n",
-                            resolved.quota_root == dir ? "" : ", which is set on a directory above", quota.used.bytes,
-                            humanBytes(quota.used.bytes), quota.used.inodes);
+                            resolved.quota_root == policy.dir ? "" : ", which is set on a directory above", quota.bytes,
+                            humanBytes(quota.bytes), quota.entries);
     } else if (resolved.quota_bytes != 0 || resolved.quota_entries != 0) {
         usage = kQuotaTooEarly;
     }
-    out["own"] = json(policy->own);
+    out["own"] = json(policy.own);
     out["resolved"] = json(resolved);
     if (as_json) print(out);
-    else print("set here:\n" + text(policy->own) + "in force:\n" + text(resolved) + usage);
+    else print("set here:\n" + text(policy.own) + "in force:\n" + text(resolved) + usage);
     co_return Ok{};
 }
 
@@ -191,54 +183,32 @@ void adjustSpan(Policy& own, const Policy& before, const std::vector<std::string
     if (!named && before.span == usualSpan(before)) own.span = usualSpan(own);
 }
 
-// A new cluster reaches its level some seconds after its start.
-Task<bool> shardsKnowQuotas(Client& client) {
-    const Monotonic until{client.clock.now().value + 20 * kSecond};
-    for (u16 s = 0; s < client.cluster.shards();) {
-        const auto known = co_await client.metadata.patched(ContentId::make(1, ShardId(s)));
-        if (known.code() != Code::NotSupported) {
-            s++;
-            continue;
-        }
-        const registry::GetLevels ask;
-        const auto levels = co_await client.metadata.caller().query(kRegistryGroup, ask);
-        const auto ready = [](const registry::ServerLevel& server) { return server.format >= shard::kEditsLevel; };
-        if (!levels || client.clock.now() >= until || !(levels->listening || std::ranges::any_of(levels->servers, ready)))
-            co_return false;
-        Sleep nap(client.clock, 100 * kMillisecond);
-        co_await nap;
-    }
-    co_return true;
-}
-
 Task<Result<>> set(Client& client, std::string path, std::vector<std::string> settings, bool as_json, bool force) {
-    CO_TRY(const InodeId dir, co_await directory(client, path));
-    auto policy = co_await client.metadata.getPolicy(dir);
-    if (!policy) co_return client::withPath(policy.error(), path);
-    Policy own = policy->own;
+    CO_TRY(const client::DirectoryPolicy policy, co_await client::policyAt(client.metadata, path));
+    const InodeId dir = policy.dir;
+    Policy own = policy.own;
     std::string what;
     for (const std::string& one : settings) {
         CO_TRY(const std::string understood, apply(own, one));
         what += (what.empty() ? " " : ", ") + understood;
     }
     std::string why = geometry::objection(own);
-    const bool other = !(own.scheme == policy->own.scheme);
-    if (why.empty() && other && dir == kRoot) adjustSpan(own, policy->own, settings);
+    const bool other = !(own.scheme == policy.own.scheme);
+    if (why.empty() && other && dir == kRoot) adjustSpan(own, policy.own, settings);
     if (why.empty() && other && !force) why = tooWide(client, own.scheme);
     if (!why.empty()) co_return Error(Code::Invalid, path + ": " + why);
     const bool names_quota = std::ranges::any_of(settings, [](const std::string& one) { return one.starts_with("quota"); });
     bool enforced = false;
-    if (names_quota) enforced = co_await shardsKnowQuotas(client);
+    if (names_quota) enforced = co_await client::shardsKnowQuotas(client);
     const bool limited = own.quota_bytes != 0 || own.quota_entries != 0;
     if (enforced) own.quota_root = limited ? dir : InodeId{};
-    auto changed = co_await client.metadata.setPolicy(dir, own, enforced);
-    if (!changed) co_return client::withPath(changed.error(), path);
+    CO_TRY_AT(path, auto changed, co_await client.metadata.setPolicy(dir, own, enforced));
     if (as_json) {
-        print(nlohmann::json{{"directories", *changed}});
+        print(nlohmann::json{{"directories", changed}});
         co_return Ok{};
     }
     print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what,
-                      enforced && settings.size() == 1 ? "" : "for new files ", *changed, *changed == 1 ? "y" : "ies"));
+                      enforced && settings.size() == 1 ? "" : "for new files ", changed, changed == 1 ? "y" : "ies"));
     if (names_quota && limited && !enforced) print(kQuotaTooEarly);
     co_return Ok{};
 }
@@ -248,9 +218,7 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
 void addPolicy(Commands& all) {
     auto o = std::make_shared<PolicyFlags>();
     Flags& g = all.add("policy get", "Shows how files in a directory are stored", "skua policy get /photos", [&all, o] {
-        auto path = remotePath(o->path);
-        if (!path) return usage(path.error().detail);
-        return withClient(all.settings, [&](Client& client) { return get(client, *path, o->json); });
+        return forPath(all.settings, o->path, [&](FileSystem& fs, std::string path) { return get(fs, path, o->json); });
     });
     g.positional("DIR", o->path, "Directory in SkuaFS");
     g.flag("--json", o->json, "Print JSON");

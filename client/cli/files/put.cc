@@ -1,8 +1,8 @@
 // put: standard input becomes a file.
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
-#include "client/tree/copy/local_source.h"
 #include "client/cli/modes.h"
+#include "client/tree/copy/local_source.h"
 
 namespace skua::cli {
 
@@ -18,8 +18,8 @@ Task<int> put(client::Process& process, PutFlags flags, std::optional<u32> mode)
     FileSystem fs(process.client());
     auto path = remotePath(flags.path);
     if (!path) co_return usage(path.error().detail);
-    BufferPool buffers(kLocalBuffer, 4);
-    LocalSource source(process.ring(), buffers, 0);
+    BufferPool buffers(client::kLocalBuffer, 4);
+    client::LocalSource source(process.ring(), buffers, 0);
     client::PutOptions options;
     options.creator = ourCreator(mode);
     options.replace = !flags.no_replace;
@@ -36,14 +36,10 @@ void addPut(Commands& all) {
     auto o = std::make_shared<PutFlags>();
     Flags& f = all.add("put", "Writes standard input to a file, which appears when it is complete",
                        "tar c src | skua put /backup/src.tar", [&all, o] {
-                           std::optional<u32> mode;
-                           if (o->given->given("--mode")) {
-                               const auto parsed = parseOctalMode(o->mode);
-                               if (!parsed) return usage(parsed.error().detail);
-                               mode = *parsed;
-                           }
+                           const auto mode = givenMode(*o->given, o->mode);
+                           if (!mode) return usage(mode.error().detail);
                            return withProcess(all.settings,
-                                              [&](client::Process& process) { return process.run(put(process, *o, mode)); });
+                                              [&](client::Process& process) { return process.run(put(process, *o, *mode)); });
                        });
     o->given = &f;
     f.positional("PATH", o->path, "Path in SkuaFS");

@@ -1,6 +1,6 @@
 // rm: names, and trees; kept for `undelete` while retention lasts.
 #include "client/cli/all.h"
-#include "client/cli/each.h"
+#include "client/tree/remove.h"
 
 namespace skua::cli {
 
@@ -11,11 +11,10 @@ struct RmFlags {
     bool recursive = false, now = false, force = false, directory = false;
 };
 
-Task<Result<>> rm(Client& client, std::string path, const RmFlags& flags) {
-    FileSystem fs(client);
+Task<Result<>> rm(FileSystem& fs, std::string path, const RmFlags& flags) {
     Result<> done = Ok{};
     if (flags.recursive) {
-        auto removed = co_await fs.removeTree(path, flags.now);
+        auto removed = co_await client::removeTree(fs, path, flags.now);
         if (!removed) done = removed.error();
     } else {
         done = co_await fs.unlink(path, flags.now);
@@ -34,7 +33,7 @@ void addRm(Commands& all) {
     Flags& f =
         all.add("rm", "Removes files and directories; `skua undelete` restores them for some time", "skua rm -r /old", [&all, o] {
             return forEachPath(all.settings, o->paths,
-                               [&](Client& client, std::string path) { return rm(client, std::move(path), *o); });
+                               [&](FileSystem& fs, std::string path) { return rm(fs, std::move(path), *o); });
         });
     f.positional("PATH", o->paths, "Paths in SkuaFS");
     f.flag("-r,--recursive", o->recursive, "Remove directories with everything in them");

@@ -1,4 +1,5 @@
 // stat: all that is known of a path.
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
 
@@ -31,15 +32,12 @@ Task<int> stat(Client& client, const StatFlags& flags) {
             json.push_back(std::move(one));
             continue;
         }
-        char mode[8];
-        std::snprintf(mode, sizeof mode, "%04o", a.mode & 07777);
-        print("  path " + shownName(place->path) + "\n  mode " + modeText(a.mode) + " (" + mode + ")   uid " +
-              std::to_string(a.uid) + "   gid " + std::to_string(a.gid) + "   links " + std::to_string(a.nlink) + "\n  size " +
-              std::to_string(a.size) + "   stored " + std::to_string(a.stored) +
-              (a.inode.isDirectory() ? "   entries " + std::to_string(a.entries) : std::string()) + "\n inode " +
-              std::to_string(a.inode.value) + "   shard " + std::to_string(a.inode.shard().value) + "   content " +
-              std::to_string(a.content.value) + "   generation " + std::to_string(a.generation.value) + "\n mtime " +
-              humanTime(a.mtime) + "   ctime " + humanTime(a.ctime) + "   birth " + humanTime(a.birth) + "\n");
+        print(fmt::format("  path {}\n  mode {} ({:04o})   uid {}   gid {}   links {}\n", shownName(place->path),
+                          modeText(a.mode), a.mode & 07777, a.uid, a.gid, a.nlink));
+        const std::string entries = a.inode.isDirectory() ? fmt::format("   entries {}", a.entries) : "";
+        print(fmt::format("  size {}   stored {}{}\n inode {}   shard {}   content {}   generation {}\n", a.size, a.stored,
+                          entries, a.inode.value, a.inode.shard().value, a.content.value, a.generation.value));
+        print(fmt::format(" mtime {}   ctime {}   birth {}\n", humanTime(a.mtime), humanTime(a.ctime), humanTime(a.birth)));
     }
     if (flags.json) print(flags.paths.size() == 1 && json.size() == 1 ? json[0] : json);
     co_return code;

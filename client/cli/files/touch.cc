@@ -1,6 +1,5 @@
 // touch: times, or an empty file; truncate: a size.
 #include "client/cli/all.h"
-#include "client/cli/each.h"
 #include "client/cli/modes.h"
 #include "client/cli/times.h"
 
@@ -8,8 +7,7 @@ namespace skua::cli {
 
 namespace {
 
-Task<Result<>> touch(Client& client, std::string path, bool no_create, std::optional<u64> size, std::optional<Wall> when) {
-    FileSystem fs(client);
+Task<Result<>> touch(FileSystem& fs, std::string path, bool no_create, std::optional<u64> size, std::optional<Wall> when) {
     auto there = co_await fs.stat(path);
     if (!there && (there.code() != Code::NotFound || no_create)) co_return there.error();
     if (!there) {
@@ -44,8 +42,8 @@ void addTouch(Commands& all) {
             if (!parsed) return usage("--date: " + parsed.error().detail);
             when = *parsed;
         }
-        return forEachPath(all.settings, o->paths, [&](Client& client, std::string path) {
-            return touch(client, std::move(path), o->no_create, std::nullopt, when);
+        return forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
+            return touch(fs, std::move(path), o->no_create, std::nullopt, when);
         });
     });
     o->given = &f;
@@ -58,8 +56,8 @@ void addTouch(Commands& all) {
         all.add("truncate", "Sets the size of files; new bytes are zero", "skua truncate --size 1G /image", [&all, t] {
             auto size = parseBytes(t->size);
             if (!size) return usage("--size: " + size.error().detail);
-            return forEachPath(all.settings, t->paths, [&](Client& client, std::string path) {
-                return touch(client, std::move(path), t->no_create, *size, std::nullopt);
+            return forEachPath(all.settings, t->paths, [&](FileSystem& fs, std::string path) {
+                return touch(fs, std::move(path), t->no_create, *size, std::nullopt);
             });
         });
     truncate.positional("PATH", t->paths, "Paths in SkuaFS");

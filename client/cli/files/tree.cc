@@ -1,7 +1,6 @@
 // tree: a directory with all below it, drawn; what would fill more than a screen is only counted.
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
-#include "client/tree/walk.h"
 
 namespace skua::cli {
 
@@ -23,11 +22,11 @@ public:
     explicit Drawing(const TreeFlags& flags) : flags_(flags) {}
 
     // False: do not look into it.
-    bool enter(const Walked& w) {
+    bool enter(const client::Walked& w) {
         const bool directory = w.attributes.inode.isDirectory();
         if (w.depth > 0) (directory ? directories_ : files_)++;
         last_.resize(w.depth + 1);
-        last_[w.depth] = w.last;
+        last_[w.depth] = w.index + 1 == w.of;
         const bool full = !flags_.all && lines_ >= kLines;
         if (full || (w.depth > 0 && !flags_.all && flags_.most > 0 && w.index >= flags_.most)) {
             if (!full && w.index == flags_.most) print(indent(w.depth) + "└── ... " + std::to_string(w.of - w.index) + " more\n");
@@ -36,11 +35,8 @@ public:
             return false;
         }
         lines_++;
-        print(indent(w.depth) +
-              (w.depth == 0 ? ""
-               : w.last     ? "└── "
-                            : "├── ") +
-              shownName(w.name) + (directory && w.depth > 0 ? "/" : "") + "\n");
+        const char* const branch = last_[w.depth] ? "└── " : "├── ";
+        print(indent(w.depth) + (w.depth > 0 ? branch : "") + shownName(w.name) + (directory && w.depth > 0 ? "/" : "") + "\n");
         return true;
     }
     void end() const {
@@ -66,9 +62,8 @@ Task<int> tree(Client& client, const TreeFlags& flags) {
     if (!path) co_return usage(path.error().detail);
     Drawing drawing(flags);
     JsonList json;
-    Walk walk;
-    walk.depth_most = flags.depth;
-    walk.enter = [&](const Walked& w) {
+    client::Walk walk = reportingWalk(flags.depth);
+    walk.enter = [&](const client::Walked& w) {
         if (!flags.json) return drawing.enter(w);
         nlohmann::json one = toJson(w.attributes);
         one["path"] = w.path;
@@ -76,7 +71,7 @@ Task<int> tree(Client& client, const TreeFlags& flags) {
         json.add(one);
         return true;
     };
-    auto done = co_await walkTree(fs, *path, walk);
+    auto done = co_await client::walkTree(fs, *path, walk);
     if (!done) co_return fail(done.error());
     if (flags.json) json.end();
     else drawing.end();

@@ -27,8 +27,7 @@ int undeleteFailed(const Error& error, const UndeleteFlags& flags) {
                 (flags.recursive || flags.number > 0 || !flags.at.empty() ? "" : ", and `--number N` replaces a file"));
 }
 
-Task<int> undeleteVersion(Client& client, const UndeleteFlags& flags, client::UndeleteRequest request) {
-    FileSystem fs(client);
+Task<int> undeleteVersion(FileSystem fs, const UndeleteFlags& flags, client::UndeleteRequest request) {
     const auto place = co_await client::undelete(fs, request);
     if (!place) co_return undeleteFailed(place.error(), flags);
     const auto now = co_await fs.stat(*place, client::Follow::kNotLast);
@@ -57,8 +56,7 @@ void tellUndeleted(const UndeleteFlags& flags, const client::Undeleted& done) {
                         countedNames(done.left), path));
 }
 
-Task<int> undeleteAll(Client& client, const UndeleteFlags& flags, client::UndeleteRequest request) {
-    FileSystem fs(client);
+Task<int> undeleteAll(FileSystem fs, const UndeleteFlags& flags, client::UndeleteRequest request) {
     client::Undeleted result;
     const auto done = co_await client::undeleteTree(fs, request, result);
     if (done.code() == Code::Conflict && result.moment)
@@ -94,7 +92,8 @@ int runUndelete(Settings settings, const UndeleteFlags& flags) {
                                     flags.path));
     }
     return withClientCode(settings, [&](Client& client) {
-        return flags.recursive ? undeleteAll(client, flags, request) : undeleteVersion(client, flags, request);
+        return flags.recursive ? undeleteAll(FileSystem(client), flags, request)
+                               : undeleteVersion(FileSystem(client), flags, request);
     });
 }
 

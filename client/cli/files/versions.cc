@@ -1,51 +1,41 @@
 // versions: what a name was, and what a file contained, while retention lasts.
 #include <fmt/format.h>
-#include <cstdio>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
 #include "client/cli/mount_path.h"
 #include "client/cli/times.h"
-#include "client/tree/past_walk.h"
+#include "client/tree/past.h"
 
 namespace skua::cli {
 
 namespace {
 
-Task<Result<bool>> showRemoved(client::PastName name, JsonList* json) {
-    const shard::PastEntry& version = name.version;
-    const std::string& program = version.ending.remover.program;
-    const bool directory = version.inode.isDirectory();
+void showRemoved(const client::RemovedEntry& name, JsonList* json) {
+    const std::string& program = name.program;
+    const bool directory = name.inode.isDirectory();
     if (json)
         json->add({{"path", name.path},
                    {"kind", directory ? "directory" : "file"},
-                   {"inode", version.inode.value},
-                   {"until_ns", version.until.value},
-                   {"kept_until_ns", version.purge.value},
+                   {"inode", name.inode.value},
+                   {"until_ns", name.until.value},
+                   {"kept_until_ns", name.purge.value},
                    {"program", program},
                    {"exists", name.taken}});
     else
-        print(fmt::format("{}  {:<15}  {}{}{}\n", exactTime(version.until), program.empty() ? "-" : shownName(program),
+        print(fmt::format("{}  {:<15}  {}{}{}\n", exactTime(name.until), program.empty() ? "-" : shownName(program),
                           shownName(name.path), directory ? "/" : "", name.taken ? "  (exists again)" : ""));
-    co_return true;
 }
 
-// Below the directory that has the path, or else the one that had it last.
 Task<Result<>> removedBelow(Client& client, std::string path, bool as_json) {
     FileSystem fs(client);
-    CO_TRY(const client::Place place, co_await client::resolve(client.metadata, path, client::Follow::kNotLast));
-    InodeId dir = place.isDirectory() ? place.attributes->inode : InodeId{};
-    if (dir.none()) {
-        CO_TRY(const auto all, co_await fs.versions(path));
-        const auto last = std::ranges::find_if(all, &client::Version::directory);
-        if (last == all.end()) co_return Error(all.empty() && !place.exists() ? Code::NotFound : Code::NotDirectory, place.path);
-        dir = last->inode;
-    }
+    CO_TRY(const client::PastDirectory dir, co_await client::lastDirectoryAt(fs, path));
     JsonList json;
     bool any = false;
-    client::PastWalk walk;
-    walk.choose = [&](const shard::PastEntry&, bool has_one) { return (any = true) && !has_one; };
-    walk.visit = [&](client::PastName name) { return showRemoved(std::move(name), as_json ? &json : nullptr); };
-    const auto done = co_await client::walkPast(client.metadata, dir, place.path, walk);
+    const auto show = [&](const client::RemovedEntry& name) {
+        any = true;
+        showRemoved(name, as_json ? &json : nullptr);
+    };
+    const auto done = co_await client::listRemoved(fs, dir, show);
     if (as_json) json.end();
     else if (done && !any) print("no removed name below " + shownName(path) + " is kept\n");
     co_return done;
@@ -74,10 +64,8 @@ Task<Result<>> versions(Client& client, std::string path, bool as_json) {
                             {"size", v.size}});
             continue;
         }
-        char line[256];
-        std::snprintf(line, sizeof line, "%3llu  %-9s %12s  until %s  kept until %s\n", static_cast<unsigned long long>(number),
-                      kind, humanBytes(v.size).c_str(), humanTime(v.until).c_str(), humanTime(v.purge).c_str());
-        print(line);
+        print(fmt::format("{:3}  {:<9} {:>12}  until {}  kept until {}\n", number, kind, humanBytes(v.size), humanTime(v.until),
+                          humanTime(v.purge)));
     }
     if (as_json) print(json);
     co_return Ok{};

@@ -19,43 +19,33 @@ bool inANamespace(const std::string& name) {
     return false;
 }
 
-Task<Result<InodeId>> inodeOf(Client& client, const std::string& path) {
-    CO_TRY(client::Place place, co_await client::resolveExisting(client.metadata, path, client::Follow::kLast));
-    co_return place.attributes->inode;
-}
-
-Task<Result<>> get(Client& client, std::string path, const XattrFlags& flags) {
-    CO_TRY(const InodeId inode, co_await inodeOf(client, path));
-    auto value = co_await client.metadata.getXattr(inode, flags.name);
-    if (!value) co_return client::withPath(value.error(), path + " " + flags.name);
-    if (flags.json) print(nlohmann::json{{"name", flags.name}, {"value", *value}});
-    else print(*value + "\n");
+Task<Result<>> get(FileSystem& fs, std::string path, const XattrFlags& flags) {
+    CO_TRY(const Attributes file, co_await fs.stat(path));
+    CO_TRY_AT(path + " " + flags.name, auto value, co_await fs.metadata().getXattr(file.inode, flags.name));
+    if (flags.json) print(nlohmann::json{{"name", flags.name}, {"value", value}});
+    else print(value + "\n");
     co_return Ok{};
 }
 
-Task<Result<>> set(Client& client, std::string path, const XattrFlags& flags) {
+Task<Result<>> set(FileSystem& fs, std::string path, const XattrFlags& flags) {
     if (client::isAcl(flags.name)) co_return Error(Code::Invalid, path + ": set an ACL with setfacl on a mount");
-    CO_TRY(const InodeId inode, co_await inodeOf(client, path));
-    auto done = co_await client.metadata.setXattr(inode, flags.name, flags.value, shard::XattrMode::kAny);
-    if (!done) co_return client::withPath(done.error(), path + " " + flags.name);
+    CO_TRY(const Attributes file, co_await fs.stat(path));
+    CO_TRY_OK_AT(path + " " + flags.name, co_await client::storeXattr(fs.metadata(), file.inode, flags.name, flags.value));
     co_return Ok{};
 }
 
-Task<Result<>> list(Client& client, std::string path, const XattrFlags& flags) {
-    CO_TRY(const InodeId inode, co_await inodeOf(client, path));
-    auto names = co_await client.metadata.listXattr(inode);
-    if (!names) co_return client::withPath(names.error(), path);
-    std::erase(*names, client::kUndeleteXattr);
-    if (flags.json) print(nlohmann::json(*names));
+Task<Result<>> list(FileSystem& fs, std::string path, const XattrFlags& flags) {
+    CO_TRY(const Attributes file, co_await fs.stat(path));
+    CO_TRY_AT(path, auto names, co_await client::xattrNamesOf(fs.metadata(), file.inode));
+    if (flags.json) print(nlohmann::json(names));
     else
-        for (const auto& name : *names) print(name + "\n");
+        for (const auto& name : names) print(name + "\n");
     co_return Ok{};
 }
 
-Task<Result<>> removeOne(Client& client, std::string path, const XattrFlags& flags) {
-    CO_TRY(const InodeId inode, co_await inodeOf(client, path));
-    auto done = co_await client.metadata.removeXattr(inode, flags.name);
-    if (!done) co_return client::withPath(done.error(), path + " " + flags.name);
+Task<Result<>> removeOne(FileSystem& fs, std::string path, const XattrFlags& flags) {
+    CO_TRY(const Attributes file, co_await fs.stat(path));
+    CO_TRY_OK_AT(path + " " + flags.name, co_await fs.metadata().removeXattr(file.inode, flags.name));
     co_return Ok{};
 }
 
@@ -64,14 +54,14 @@ Task<Result<>> removeOne(Client& client, std::string path, const XattrFlags& fla
 void addXattr(Commands& all) {
     auto o = std::make_shared<XattrFlags>();
     auto add = [&](const std::string& name, const std::string& help, const std::string& example,
-                   Task<Result<>> (*work)(Client&, std::string, const XattrFlags&)) -> Flags& {
+                   Task<Result<>> (*work)(FileSystem&, std::string, const XattrFlags&)) -> Flags& {
         Flags& f = all.add(name, help, example, [&all, o, work] {
             auto path = remotePath(o->path);
             if (!path) return usage(path.error().detail);
             if (!o->name.empty() && !inANamespace(o->name))
                 return usage(fmt::format("the name of an attribute begins with `user.`; write user.{} instead of \"{}\"",
                                          o->name.starts_with(".") ? o->name.substr(1) : o->name, o->name));
-            return withClient(all.settings, [&](Client& client) { return work(client, *path, *o); });
+            return forPath(all.settings, *path, [&](FileSystem& fs, std::string at) { return work(fs, at, *o); });
         });
         f.positional("PATH", o->path, "Path in SkuaFS");
         return f;

@@ -1,44 +1,26 @@
 #include "client/tree/copy/copier.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
-#include <unistd.h>
-#include <algorithm>
 #include <cerrno>
 #include <cstring>
-#include "client/tree/copy/copy_out.h"
-#include "client/tree/copy/local_source.h"
-#include "client/cli/modes.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 namespace {
 
-constexpr u64 kLanes = 16; // directories walked at a time
-
 // The last name of a path; "" for "/", "." and "..": then the contents are meant.
-std::string baseName(std::string path) {
-    while (path.size() > 1 && path.back() == '/') path.pop_back();
-    const std::string name = path.substr(path.rfind('/') == path.npos ? 0 : path.rfind('/') + 1);
+std::string baseName(const std::string& path) {
+    const std::string name = lastName(path);
     return name == "." || name == ".." ? "" : name;
 }
 
 } // namespace
 
-Copier::Copier(client::Process& process, CopyOptions options)
-    : process_(process),
-      client_(process.client()),
-      fs_(client_),
-      options_(options),
-      progress_(process.ring()),
-      buffers_(kLocalBuffer, 8),
-      jobs_(options.jobs),
-      lanes_(kLanes),
-      root_(geteuid() == 0) {}
+Copier::Copier(Client& client, Ring& ring, CopyOptions options, Tally& tally)
+    : metadata_(client.metadata), ring_(ring), fs_(client), options_(std::move(options)), tally_(tally) {}
 
-void Copier::failed(const std::string& message) { failures_.push_back(message); }
 void Copier::failed(const Error& error) {
-    if (failures_.size() < 100'000) failures_.push_back(told(error));
+    if (failures_.size() < 100'000) failures_.emplace_back(error);
     // Not Denied: that is one local file. Who has the wrong key for the cluster does not come this far.
     if (error.code == Code::Unavailable || error.code == Code::NoSpace || error.code == Code::OverQuota) hopeless_ = true;
 }
@@ -53,40 +35,36 @@ void Copier::Job::takeSource(const Attributes& a) {
     identity = {~u64{0}, a.inode.value};
 }
 
-// As cp(1): an existing directory as the target is where the sources go, by their names.
-Task<bool> Copier::run(std::vector<std::string> sources, std::string target) {
-    progress_.start();
-    bool into = false;
-    std::string base = target;
-    if (isRemote(target)) {
-        auto path = remotePath(target);
-        if (path) base = *path;
-        else failed(path.error());
-        if (failures_.empty()) {
-            auto place = co_await client::resolve(client_.metadata, base, client::Follow::kLast);
-            if (place) into = place->isDirectory();
-            else failed(place.error());
-        }
-    } else if (target != "-") {
-        struct stat st;
-        into = stat(target.c_str(), &st) == 0 && S_ISDIR(st.st_mode);
-    }
-    if (failures_.empty() && !into && sources.size() > 1)
-        failed(target + " is not a directory; several sources need an existing one");
-    if (failures_.empty()) {
-        for (const std::string& source : sources) {
-            if (hopeless()) break;
-            const std::string name = source == "-" ? "stdin" : baseName(isRemote(source) ? source.substr(5) : source);
-            const std::string to = into && !name.empty() ? client::joinPath(base, name) : base;
-            const std::string whole = isRemote(target) ? "skua:" + to : to;
-            const auto started = co_await one(source, whole);
-            if (!started) failed(started.error());
-        }
-    }
+Task<> Copier::run(std::vector<std::string> sources, std::string target) {
+    const auto started = co_await startAll(std::move(sources), std::move(target));
+    if (!started) failed(started.error());
     co_await tasks_.all();
-    co_await finishDirs();
-    co_await progress_.stop();
-    co_return failures_.empty();
+    co_return co_await finishDirs();
+}
+
+// As cp(1): an existing directory as the target is where the sources go, by their names.
+Task<Result<>> Copier::startAll(std::vector<std::string> sources, std::string target) {
+    std::string base = target;
+    struct stat st;
+    bool into = !isRemote(target) && target != "-" && stat(target.c_str(), &st) == 0 && S_ISDIR(st.st_mode);
+    if (isRemote(target)) {
+        CO_TRY(base, remotePath(target));
+        CO_TRY(const Place place, co_await resolve(metadata_, base, Follow::kLast));
+        into = place.isDirectory();
+    }
+    if (!into && sources.size() > 1) {
+        failures_.emplace_back(target + " is not a directory; several sources need an existing one");
+        co_return Ok{};
+    }
+    for (const std::string& source : sources) {
+        if (hopeless_) break;
+        const std::string name = source == "-" ? "stdin" : baseName(isRemote(source) ? source.substr(5) : source);
+        const std::string to = into && !name.empty() ? joinPath(base, name) : base;
+        const std::string whole = isRemote(target) ? "skua:" + to : to;
+        const auto started = co_await one(source, whole);
+        if (!started) failed(started.error());
+    }
+    co_return Ok{};
 }
 
 Task<Result<>> Copier::one(std::string source, std::string target) {
@@ -96,15 +74,15 @@ Task<Result<>> Copier::one(std::string source, std::string target) {
     job.source = source;
     job.target = target;
     if (isRemote(source)) {
-        const auto follow = options_.recursive ? client::Follow::kNotLast : client::Follow::kLast;
+        const auto follow = options_.recursive ? Follow::kNotLast : Follow::kLast;
         CO_TRY(const std::string path, remotePath(source));
-        CO_TRY(const client::Place place, co_await client::resolveExisting(client_.metadata, path, follow));
+        CO_TRY(const Place place, co_await resolveExisting(metadata_, path, follow));
         job.source = place.path;
         job.takeSource(*place.attributes);
     } else {
         struct stat st;
         if ((options_.recursive ? lstat(source.c_str(), &st) : stat(source.c_str(), &st)) != 0) {
-            failed(source + ": " + std::strerror(errno));
+            failures_.emplace_back(source + ": " + std::strerror(errno));
             co_return Ok{};
         }
         job.takeSource(st);
@@ -113,24 +91,24 @@ Task<Result<>> Copier::one(std::string source, std::string target) {
     std::string refusal;
     if (isRemote(target)) {
         const std::string path = target.substr(5);
-        CO_TRY(const client::Place place, co_await client::resolve(client_.metadata, path, client::Follow::kLast));
+        CO_TRY(const Place place, co_await resolve(metadata_, path, Follow::kLast));
         job.target = place.path;
         job.dir = place.name.empty() ? kRoot : place.dir;
         job.name = place.name;
         job.there = place.attributes;
         const bool same = job.fromSkua() && place.exists() && place.attributes->inode == job.attributes.inode;
-        if (job.fromSkua() && directory && (same || job.target.starts_with(client::joinPath(job.source, ""))))
+        if (job.fromSkua() && directory && (same || job.target.starts_with(joinPath(job.source, ""))))
             refusal = fmt::format("{} cannot be copied into itself ({})", source, target);
         else if (same) refusal = source + " and " + target + " are the same file";
     }
     if (directory && target == "-") refusal = source + " is a directory, which cannot go to standard output";
     if (directory && !options_.recursive) refusal = source + " is a directory; use -r to copy it";
     if (!refusal.empty()) {
-        failed(refusal);
+        failures_.emplace_back(refusal);
     } else if (directory) {
         co_await tree(job, 0, false);
     } else {
-        progress_.bytes_total += job.attributes.size;
+        tally_.bytes_total += job.attributes.size;
         co_await jobs_.acquire();
         tasks_.spawn(file(job));
     }
@@ -138,23 +116,22 @@ Task<Result<>> Copier::one(std::string source, std::string target) {
 }
 
 Task<Result<>> Copier::fromStdin(std::string target) {
-    LocalSource source(process_.ring(), buffers_, 0, options_.verify);
-    source.counter = &progress_.bytes;
-    client::PutOptions put;
-    put.creator = ourCreator();
+    LocalSource source(ring_, buffers_, 0, options_.verify);
+    source.counter = &tally_.bytes;
+    PutOptions put;
+    put.creator = options_.creator;
     auto made = co_await fs_.putFile(target, put, source);
     co_await source.close();
     CO_TRY_OK(made);
-    progress_.files++;
+    tally_.files++;
     if (options_.verify) { CO_TRY_OK(co_await checkRemote(made->inode, target, source.sum.value())); }
     co_return Ok{};
 }
 
 Task<Result<Traits>> Copier::traitsOf(Job job) {
     if (!job.fromSkua()) co_return localTraits(job.source, job.attributes);
-    auto xattrs = co_await client::xattrsOf(client_.metadata, job.attributes);
-    if (!xattrs) co_return client::withPath(xattrs.error(), job.source);
-    co_return Traits{job.attributes, std::move(*xattrs)};
+    CO_TRY_AT(job.source, auto xattrs, co_await xattrsOf(metadata_, job.attributes));
+    co_return Traits{job.attributes, std::move(xattrs)};
 }
 
 Task<> Copier::file(Job job) {
@@ -186,7 +163,7 @@ Task<Result<InodeId>> Copier::fileOrLink(Job job) {
         Result<> done = Ok{};
         if (job.toSkua()) done = co_await linkIn(job, *first.inode);
         else done = linkOut(job, first.target);
-        if (done) (options_.update && job.there ? skipped_ : progress_.files)++;
+        if (done) (options_.update && job.there ? skipped_ : tally_.files)++;
         if (done) co_return first.inode;
         unkept_.add(job.target, "the hard link", std::string(text(done.code())));
     }
@@ -198,7 +175,7 @@ Task<Result<InodeId>> Copier::copyUnlessCurrent(Job job) {
     if (options_.update && job.there && (job.there->mode & S_IFMT) == (a.mode & S_IFMT) && job.there->size == a.size &&
         job.there->mtime >= a.mtime) {
         skipped_++;
-        progress_.bytes += a.size;
+        tally_.bytes += a.size;
         co_return job.there->inode;
     }
     if (job.toSkua() && job.there && job.there->inode.isDirectory()) co_return Error(Code::IsDirectory, job.target);
@@ -210,8 +187,8 @@ Task<Result<InodeId>> Copier::copyUnlessCurrent(Job job) {
     } else {
         CO_TRY(made, co_await otherIn(job));
     }
-    progress_.files++;
+    tally_.files++;
     co_return made;
 }
 
-} // namespace skua::cli
+} // namespace skua::client

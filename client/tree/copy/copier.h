@@ -1,7 +1,10 @@
-// Copier: what `skua cp` does: files and trees, into skua, out of it and within it; `jobs` files at a time.
+// Copier: copies files and trees into SkuaFS, out of it and within it, `jobs` files at a time.
 //
-//   Copier copier(process, options);
-//   const bool all = process.run(copier.run(sources, target));
+//   Copier copier(client, ring, options, tally);
+//   co_await copier.run(sources, target);
+//
+// "skua:/path" is in SkuaFS, "-" is standard input or output, and anything else is local. At least one side of each copy must be
+// in SkuaFS. A Copier runs once, on the thread of the ring and the client; these and the tally outlive it.
 //
 // Goes on after a failure; failures() has them all. Nothing has its name before it is whole, and nobody has more
 // access to a copy than to its original, at any moment (copy_traits.h).
@@ -9,32 +12,29 @@
 //   copy_tree.cc    directories                      copy_files.cc out of skua
 #pragma once
 
-#include <sys/stat.h>
-#include <string>
-#include <vector>
-#include "client/cli/command.h"
+#include <unistd.h>
+#include <variant>
 #include "client/tree/copy/copy_traits.h"
-#include "client/cli/progress.h"
-#include "client/vfs/paths/file_time.h"
-#include "core/async/buffer.h"
+#include "client/tree/copy/local_files.h"
+#include "client/tree/copy/local_source.h"
+#include "client/tree/walk.h"
 
-namespace skua::cli {
-
-using client::timeOf;
-using client::wallOf;
+namespace skua::client {
 
 struct CopyOptions {
     bool recursive = false, verify = false, update = false;
     u32 jobs = 16;
+    Creator creator;                  // the user who runs this process
+    std::function<void()> pipeClosed; // as in copy_out.h
 };
+// A sentence stands for a failure that no error code describes.
+using CopyFailure = std::variant<Error, std::string>;
 
 class Copier {
 public:
-    Copier(client::Process& process, CopyOptions options);
-    // False: something failed.
-    Task<bool> run(std::vector<std::string> sources, std::string target);
-    const std::vector<std::string>& failures() const { return failures_; }
-    const Progress& progress() const { return progress_; }
+    Copier(Client& client, Ring& ring, CopyOptions options, Tally& tally);
+    Task<> run(std::vector<std::string> sources, std::string target);
+    const std::vector<CopyFailure>& failures() const { return failures_; }
     const Unkept& unkept() const { return unkept_; }
     u64 skipped() const { return skipped_; }
 
@@ -53,6 +53,7 @@ private:
         void takeSource(const struct stat& st);
         void takeSource(const Attributes& a);
     };
+    Task<Result<>> startAll(std::vector<std::string> sources, std::string target);
     // A source and where it goes: exactly there, no directory is appended any more.
     Task<Result<>> one(std::string source, std::string target);
     Task<Result<>> fromStdin(std::string target);
@@ -71,7 +72,7 @@ private:
     Task<Result<>> mergeRemoteDir(Job job, Traits traits, Attributes there);
     Task<Result<>> makeLocalDir(Job job);
     Task<> finishDirs();
-    Task<> finishDir(std::size_t n);
+    Task<> finishDir(std::size_t n); // The caller has acquired a permit of `jobs_`.
 
     // --- into skua -------------------------------------------------------------------------------------
     Task<Result<Traits>> traitsInSkua(Job job);
@@ -79,19 +80,17 @@ private:
     Task<Result<InodeId>> otherIn(Job job); // a symlink, FIFO or device
     Task<Result<>> setTraits(InodeId inode, Traits traits);
     Task<Result<>> linkIn(Job job, InodeId first);
-    Task<Result<>> checkRemote(InodeId inode, std::string path, std::array<u64, 2> sum);
+    Task<Result<>> checkRemote(InodeId inode, std::string path, Sum::Value sum);
 
     // --- out of skua -----------------------------------------------------------------------------------
     Task<Result<>> fileOut(Job job);
     Task<Result<>> regularOut(Job job, bool exists);
+    Task<Result<>> checkLocal(int fd, std::string path, Sum::Value sum);
     Task<Result<>> otherOut(Job job);
     Task<Result<>> streamOut(Job job);
     Result<> linkOut(const Job& job, const std::string& first);
 
     void failed(const Error& error);
-    void failed(const std::string& message);
-    // Nothing will go better: the cluster is away, or full.
-    bool hopeless() const { return hopeless_; }
 
     struct LateDir { // is finished when all in it is done: in skua its times, else all its traits
         InodeId inode;
@@ -103,20 +102,22 @@ private:
         Result<InodeId> inode = Code::NotFound;
         std::string target;
     };
-    client::Process& process_;
-    Client& client_;
+    Metadata& metadata_;
+    Ring& ring_;
     FileSystem fs_;
     const CopyOptions options_;
-    Progress progress_;
-    BufferPool buffers_;
-    Semaphore jobs_, lanes_;
+    Tally& tally_;
+    BufferPool buffers_{kLocalBuffer, 8};
+    Semaphore jobs_{options_.jobs};
+    Semaphore lanes_{16}; // directories walked at a time
     TaskGroup tasks_;
     std::vector<LateDir> late_;
     std::map<std::pair<u64, u64>, FirstName> linked_;
     Unkept unkept_;
-    std::vector<std::string> failures_;
+    std::vector<CopyFailure> failures_;
     u64 skipped_ = 0;
-    bool hopeless_ = false, root_ = false;
+    bool hopeless_ = false; // Nothing will go better: the cluster is away, or full.
+    const bool root_ = ::geteuid() == 0;
 };
 
-} // namespace skua::cli
+} // namespace skua::client

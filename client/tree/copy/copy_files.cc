@@ -1,32 +1,23 @@
 // Copier, one file out of skua.
 #include <fcntl.h>
-#include <unistd.h>
+#include <fmt/format.h>
 #include <cerrno>
 #include <climits>
 #include <cstdlib>
-#include <cstring>
 #include "client/tree/copy/copier.h"
 #include "client/tree/copy/copy_out.h"
-#include "client/tree/copy/local_source.h"
-#include "client/cli/interrupt.h"
 #include "core/base/random.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 namespace {
-
-Error localError(const std::string& path) { return Error(fromErrno(errno), path + ": " + std::strerror(errno)); }
-
-Error differs(const std::string& path) { return Error(Code::Corrupt, path + ": the copy differs from the original"); }
 
 // "/d/.name.skua-1f3a", of a name that may be as long as names get.
 std::string temporaryFor(const std::string& local) {
     const auto slash = local.rfind('/');
     const std::string dir = slash == local.npos ? "" : local.substr(0, slash + 1),
                       name = slash == local.npos ? local : local.substr(slash + 1);
-    char tail[16];
-    std::snprintf(tail, sizeof tail, ".skua-%04x", static_cast<unsigned>(randomFromKernel() & 0xffff));
-    return dir + "." + name.substr(0, 240) + tail;
+    return fmt::format("{}.{}.skua-{:04x}", dir, name.substr(0, 240), randomFromKernel() & 0xffff);
 }
 
 } // namespace
@@ -50,16 +41,13 @@ Task<Result<>> Copier::fileOut(Job job) {
 Task<Result<>> Copier::streamOut(Job job) {
     const std::string &source = job.source, &local = job.target;
     if (options_.verify) co_return Error(Code::Invalid, local + " is not a regular file, so --verify cannot read it back");
-    auto reader = co_await fs_.open(job.attributes.inode);
-    if (!reader) co_return client::withPath(reader.error(), source);
+    CO_TRY_AT(source, const auto reader, co_await fs_.open(job.attributes.inode));
     const int fd = local == "-" ? ::dup(1) : ::open(local.c_str(), O_WRONLY | O_CLOEXEC);
     if (fd < 0) co_return localError(local);
-    OutOptions out;
-    out.fd = fd;
-    out.counter = &progress_.bytes;
-    auto copied = co_await copyOut(process_.ring(), **reader, out);
+    const OutOptions out{.fd = fd, .counter = &tally_.bytes, .pipeClosed = options_.pipeClosed};
+    auto copied = co_await copyOut(ring_, *reader, out);
     const bool closed = ::close(fd) == 0;
-    if (!copied) co_return client::withPath(copied.error(), source + " to " + local);
+    if (!copied) co_return withPath(copied.error(), source + " to " + local);
     if (!closed) co_return localError(local);
     co_return Ok{};
 }
@@ -67,9 +55,8 @@ Task<Result<>> Copier::streamOut(Job job) {
 // Under another name first; with its own when it is whole.
 Task<Result<>> Copier::regularOut(Job job, bool exists) {
     const std::string &source = job.source, &local = job.target;
-    auto reader = co_await fs_.open(job.attributes.inode);
-    if (!reader) co_return client::withPath(reader.error(), source);
-    job.attributes = (*reader)->attributes();
+    CO_TRY_AT(source, const auto reader, co_await fs_.open(job.attributes.inode));
+    job.attributes = reader->attributes();
     CO_TRY(const Traits traits, co_await traitsOf(job));
     std::unique_ptr<Temporary> temporary;
     int fd = -1;
@@ -83,30 +70,15 @@ Task<Result<>> Copier::regularOut(Job job, bool exists) {
         co_return localError(local);
     }
     Sum sum;
-    OutOptions out;
-    out.fd = fd;
-    out.positioned = true;
-    out.counter = &progress_.bytes;
-    if (options_.verify) out.sum = &sum;
-    auto copied = co_await copyOut(process_.ring(), **reader, out);
-    Result<> done = Ok{};
-    if (!copied) done = client::withPath(copied.error(), source + " to " + local);
-    if (done && options_.verify) {
-        LocalSource back(process_.ring(), buffers_, fd, true); // all was written by position: it begins at 0
-        back.name = local;
-        for (;;) {
-            auto some = co_await back.next();
-            if (!some) done = client::withPath(some.error(), local);
-            if (!some || (some->bytes.empty() && some->hole == 0)) break;
-        }
-        co_await back.close();
-        if (done && back.sum.value() != sum.value()) done = differs(local);
-    }
+    const OutOptions out{.fd = fd, .positioned = true, .counter = &tally_.bytes, .sum = options_.verify ? &sum : nullptr};
+    Result<> done = co_await copyOut(ring_, *reader, out);
+    if (!done) done = withPath(done.error(), source + " to " + local);
+    if (done && options_.verify) done = co_await checkLocal(fd, local, sum.value());
     if (done) done = applyLocally(traits, {temporary->path(), local, fd}, unkept_);
     if (done && exists) { // a power cut must not leave an empty file where there was one
-        Operation sync = process_.ring().sync(fd);
+        Operation sync = ring_.sync(fd);
         const auto synced = co_await sync;
-        if (!synced) done = client::withPath(synced.error(), local);
+        if (!synced) done = withPath(synced.error(), local);
     }
     if (::close(fd) != 0 && done) done = localError(local);
     if (done && ::rename(temporary->path().c_str(), local.c_str()) != 0) done = localError(local);
@@ -115,16 +87,26 @@ Task<Result<>> Copier::regularOut(Job job, bool exists) {
     co_return Ok{};
 }
 
+// All was written by position, so the descriptor is still at the start.
+Task<Result<>> Copier::checkLocal(int fd, std::string path, Sum::Value sum) {
+    LocalSource back(ring_, buffers_, fd);
+    back.name = path;
+    const auto found = co_await sumOf(back);
+    co_await back.close();
+    CO_TRY_OK_AT(path, found);
+    if (*found != sum) co_return Error(Code::Corrupt, path + ": the copy differs from the original");
+    co_return Ok{};
+}
+
 // A symlink, FIFO or device; one that is in the way is replaced.
 Task<Result<>> Copier::otherOut(Job job) {
     const Attributes& a = job.attributes;
     CO_TRY(const Traits traits, co_await traitsOf(job));
-    Result<std::string> text = std::string();
-    if (S_ISLNK(a.mode)) text = co_await client_.metadata.readLink(a.inode);
-    if (!text) co_return client::withPath(text.error(), job.source);
+    std::string text;
+    if (S_ISLNK(a.mode)) { CO_TRY_AT(job.source, text, co_await metadata_.readLink(a.inode)); }
     const char* const path = job.target.c_str();
     ::unlink(path);
-    if ((S_ISLNK(a.mode) ? ::symlink(text->c_str(), path) : ::mknod(path, (a.mode & S_IFMT) | 0600, a.device)) != 0)
+    if ((S_ISLNK(a.mode) ? ::symlink(text.c_str(), path) : ::mknod(path, (a.mode & S_IFMT) | 0600, a.device)) != 0)
         co_return localError(job.target);
     co_return applyLocally(traits, {job.target, job.target}, unkept_);
 }
@@ -142,4 +124,4 @@ Result<> Copier::linkOut(const Job& job, const std::string& first) {
     return Ok{};
 }
 
-} // namespace skua::cli
+} // namespace skua::client

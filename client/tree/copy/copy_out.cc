@@ -1,12 +1,12 @@
 #include "client/tree/copy/copy_out.h"
 
 #include <sys/stat.h>
-#include <sys/uio.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cerrno>
+#include "client/tree/copy/local_files.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 namespace {
 
@@ -24,28 +24,20 @@ struct Out {
 };
 
 Task<> writePieces(Out& out, u64 at, std::vector<Buffer> pieces) {
-    std::vector<iovec> left;
-    for (const Buffer& b : pieces) left.push_back({b.data(), b.size()});
-    std::size_t first = 0;
-    while (first < left.size() && out.result) {
-        const std::span<const iovec> some(left.data() + first, std::min<std::size_t>(left.size() - first, 512));
+    std::vector<iovec> all;
+    for (const Buffer& b : pieces) all.push_back({b.data(), b.size()});
+    for (std::span left(all); !left.empty() && out.result;) {
+        const std::span<const iovec> some = left.first(std::min<std::size_t>(left.size(), 512));
         const u64 where = out.options.positioned ? at : ~0ull;
         auto write = out.ring.writev(out.options.fd, some, where);
         (void)co_await write;
-        if (write.result() == -EPIPE) ::_exit(1); // whoever read us has enough
+        if (write.result() == -EPIPE && out.options.pipeClosed) out.options.pipeClosed();
         if (write.result() <= 0) {
             out.result = write.result() == 0 ? Error(Code::NoSpace) : kernelError(write.result(), "writing");
             break;
         }
-        std::size_t n = static_cast<std::size_t>(write.result());
-        at += n;
-        while (n > 0) {
-            const std::size_t part = std::min(n, left[first].iov_len);
-            left[first].iov_base = static_cast<u8*>(left[first].iov_base) + part;
-            left[first].iov_len -= part;
-            n -= part;
-            if (left[first].iov_len == 0) first++;
-        }
+        at += static_cast<u64>(write.result());
+        consume(left, static_cast<std::size_t>(write.result()));
     }
     if (out.options.positioned) out.permits.release();
     co_return Ok{};
@@ -61,7 +53,7 @@ Result<> writeNow(int fd, u64 at, const std::vector<Buffer>& pieces) {
     return Ok{};
 }
 
-Task<Result<u64>> copy(Out& out, client::FileReader& reader) {
+Task<Result<>> copyAll(Out& out, FileReader& reader) {
     const OutOptions& o = out.options;
     u64 at = 0;
     while (at < reader.size() && out.result) {
@@ -85,25 +77,25 @@ Task<Result<u64>> copy(Out& out, client::FileReader& reader) {
             bytes += b.size();
         }
         if (bytes == 0) co_return Error(Code::Corrupt, "the file is shorter than its size says");
-        if (o.fd >= 0 && o.positioned && reader.size() <= kSmall) {
+        if (o.positioned && reader.size() <= kSmall) {
             CO_TRY_OK(writeNow(o.fd, at, pieces));
-        } else if (o.fd >= 0 && o.positioned) {
+        } else if (o.positioned) {
             co_await out.permits.acquire();
             out.writes.spawn(writePieces(out, at, std::move(pieces)));
-        } else if (o.fd >= 0) {
+        } else {
             co_await writePieces(out, at, std::move(pieces));
         }
         at += bytes;
         if (o.counter) *o.counter += bytes;
     }
-    co_return at;
+    co_return Ok{};
 }
 
 } // namespace
 
-Task<Result<u64>> copyOut(Ring& ring, client::FileReader& reader, OutOptions options) {
+Task<Result<>> copyOut(Ring& ring, FileReader& reader, OutOptions options) {
     Out out(ring, options);
-    auto copied = co_await copy(out, reader);
+    auto copied = co_await copyAll(out, reader);
     co_await out.writes.all();
     if (!copied) co_return copied.error();
     CO_TRY_OK(out.result);
@@ -112,29 +104,7 @@ Task<Result<u64>> copyOut(Ring& ring, client::FileReader& reader, OutOptions opt
     const bool short_of = options.positioned && static_cast<u64>(now.st_size) != reader.size(); // a hole at the end
     if (short_of && ::ftruncate(options.fd, static_cast<off_t>(reader.size())) != 0)
         co_return kernelError(-errno, "setting the size");
-    co_return *copied;
+    co_return Ok{};
 }
 
-Task<Result<u64>> sumOf(client::FileReader& reader, Sum& sum) {
-    u64 at = 0, hole = 0;
-    while (at < reader.size()) {
-        auto data = co_await reader.seekData(at);
-        if (!data && data.code() != Code::NoAttribute) co_return data.error();
-        const u64 next = data ? *data : reader.size();
-        sum.addZeros(next - at);
-        at = next;
-        if (at >= reader.size()) break;
-        if (hole <= at) { CO_TRY(hole, co_await reader.seekHole(at)); }
-        const u64 some = std::min(kStep, hole - at);
-        CO_TRY(std::vector<Buffer> pieces, co_await reader.pieces(at, some));
-        const u64 before = at;
-        for (const Buffer& b : pieces) {
-            sum.add(b.span());
-            at += b.size();
-        }
-        if (at == before) co_return Error(Code::Corrupt, "the file ends before its size");
-    }
-    co_return at;
-}
-
-} // namespace skua::cli
+} // namespace skua::client

@@ -6,23 +6,19 @@
 #include <unistd.h>
 #include <algorithm>
 #include <cstring>
+#include "client/tree/copy/local_files.h"
 #include "client/vfs/paths/file_time.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 namespace {
-
-using client::Acl;
-using client::kAccessAcl;
 
 constexpr std::size_t kMostLocalXattr = 65'536; // of a value, and of the list of names, in Linux
 constexpr std::size_t kMostKindsUnkept = 50;
 
-Error errorAt(const std::string& path) { return Error(fromErrno(errno), path + ": " + std::strerror(errno)); }
-
 Acl aclOf(const Traits& traits) {
-    const auto stored = std::ranges::find(traits.xattrs, kAccessAcl, &shard::Xattr::name);
-    const auto acl = stored == traits.xattrs.end() ? std::nullopt : Acl::parse(stored->value.value);
+    const auto stored = std::ranges::find(traits.xattrs, kAccessAcl, &Xattr::name);
+    const auto acl = stored == traits.xattrs.end() ? std::nullopt : Acl::parse(stored->value);
     return acl.value_or(Acl::ofMode(traits.attributes.mode));
 }
 
@@ -31,15 +27,15 @@ void setPermissions(Traits& traits, u32 permissions) { traits.attributes.mode = 
 // The caller leaves the attribute out.
 void giveUpXattr(Traits& traits, const std::string& name, const std::string& path, const std::string& why, Unkept& unkept) {
     if (name == kAccessAcl) setPermissions(traits, traits.modeWithoutAcl());
-    const std::string what = name == kAccessAcl            ? "the ACL"
-                             : name == client::kDefaultAcl ? "the default ACL"
-                                                           : "the extended attribute " + name;
+    const std::string what = name == kAccessAcl    ? "the ACL"
+                             : name == kDefaultAcl ? "the default ACL"
+                                                   : "the extended attribute " + name;
     unkept.add(path, what, why + (name == kAccessAcl ? "; the copy's mode gives nobody more rights than the ACL did" : ""));
 }
 
 // False: errno says why.
-bool setLocalXattr(const LocalCopy& copy, const shard::Xattr& xattr) {
-    const std::string& value = xattr.value.value;
+bool setLocalXattr(const LocalCopy& copy, const Xattr& xattr) {
+    const std::string& value = xattr.value;
     return (copy.fd >= 0 ? ::fsetxattr(copy.fd, xattr.name.c_str(), value.data(), value.size(), 0)
                          : ::lsetxattr(copy.path.c_str(), xattr.name.c_str(), value.data(), value.size(), 0)) == 0;
 }
@@ -51,7 +47,7 @@ bool removeLocalXattr(const LocalCopy& copy, const char* name) {
 
 } // namespace
 
-bool Traits::hasAcl() const { return std::ranges::any_of(xattrs, client::isAcl, &shard::Xattr::name); }
+bool Traits::hasAcl() const { return std::ranges::any_of(xattrs, isAcl, &Xattr::name); }
 
 u32 Traits::modeWithoutAcl() const { return aclOf(*this).modeWithoutList(); }
 
@@ -78,8 +74,8 @@ Attributes attributesOf(const struct stat& st) {
     a.gid = st.st_gid;
     a.nlink = static_cast<u32>(st.st_nlink);
     a.size = static_cast<u64>(st.st_size);
-    a.atime = client::wallOf(st.st_atim);
-    a.mtime = client::wallOf(st.st_mtim);
+    a.atime = wallOf(st.st_atim);
+    a.mtime = wallOf(st.st_mtim);
     a.device = st.st_rdev;
     return a;
 }
@@ -93,18 +89,18 @@ Result<Traits> localTraits(const std::string& path, const Attributes& attributes
     if (length == 0 || (length < 0 && errno == EOPNOTSUPP)) return traits;
     std::string names(kMostLocalXattr, '\0'), value(kMostLocalXattr, '\0');
     length = list(path.c_str(), names.data(), names.size());
-    if (length < 0) return errorAt(path);
+    if (length < 0) return localError(path);
     for (const char* name = names.data(); name < names.data() + length; name += std::strlen(name) + 1) {
         const ssize_t size = get(path.c_str(), name, value.data(), value.size());
-        if (size >= 0) traits.xattrs.push_back({name, {value.substr(0, static_cast<std::size_t>(size))}});
-        else if (errno != ENODATA && errno != EOPNOTSUPP) return errorAt(path + ", attribute " + name);
+        if (size >= 0) traits.xattrs.push_back({name, value.substr(0, static_cast<std::size_t>(size))});
+        else if (errno != ENODATA && errno != EOPNOTSUPP) return localError(path + ", attribute " + name);
     }
     return traits;
 }
 
 bool mayUseGroup(u32 gid) { return ::geteuid() == 0 || gid == ::getegid() || ::group_member(gid); }
 
-void changeOwner(Traits& traits, client::Owner owner, const std::string& path, Unkept& unkept) {
+void changeOwner(Traits& traits, Owner owner, const std::string& path, Unkept& unkept) {
     Attributes& a = traits.attributes;
     if (owner.uid != a.uid) {
         a.mode &= ~u32{S_ISUID};
@@ -115,8 +111,8 @@ void changeOwner(Traits& traits, client::Owner owner, const std::string& path, U
         Acl acl = aclOf(traits);
         if (!S_ISLNK(a.mode)) acl.changeGroup();
         setPermissions(traits, acl.mode());
-        for (shard::Xattr& xattr : traits.xattrs)
-            if (xattr.name == kAccessAcl) xattr.value.value = acl.bytes();
+        for (Xattr& xattr : traits.xattrs)
+            if (xattr.name == kAccessAcl) xattr.value = acl.bytes();
         unkept.add(path, "the group", "this user may not set it; the copy's group has no more rights than other users");
     }
     a.uid = owner.uid;
@@ -124,15 +120,13 @@ void changeOwner(Traits& traits, client::Owner owner, const std::string& path, U
 }
 
 void fitForSkua(Traits& traits, const std::string& path, Unkept& unkept) {
-    std::ranges::partition(traits.xattrs, client::isAcl, &shard::Xattr::name); // these get the room first
-    std::vector<shard::Xattr> kept;
+    std::ranges::partition(traits.xattrs, isAcl, &Xattr::name); // these get the room first
+    Xattrs kept;
     std::size_t bytes = 0;
-    for (const shard::Xattr& xattr : traits.xattrs) {
+    for (const Xattr& xattr : traits.xattrs) {
         const std::string& name = xattr.name;
-        const std::size_t size = name.size() + xattr.value.value.size();
-        const bool foreign = (name.starts_with("system.") && !client::isAcl(name)) || name == "security.selinux" ||
-                             name.starts_with("security.SMACK64");
-        if (foreign) {
+        const std::size_t size = name.size() + xattr.value.size();
+        if (!isStoredXattr(name)) {
             giveUpXattr(traits, name, path, "SkuaFS does not store it", unkept);
         } else if (::geteuid() != 0 && (name.starts_with("security.") || name.starts_with("trusted."))) {
             giveUpXattr(traits, name, path, "only root may set it", unkept);
@@ -154,20 +148,20 @@ Result<> applyLocally(Traits traits, const LocalCopy& copy, Unkept& unkept) {
     const auto own = [&](u32 uid) { return (copy.fd >= 0 ? ::fchown(copy.fd, uid, a.gid) : ::lchown(path, uid, a.gid)) == 0; };
     if (!own(a.uid)) (void)own(~0u);
     struct stat now;
-    if ((copy.fd >= 0 ? ::fstat(copy.fd, &now) : ::lstat(path, &now)) != 0) return errorAt(copy.shown);
+    if ((copy.fd >= 0 ? ::fstat(copy.fd, &now) : ::lstat(path, &now)) != 0) return localError(copy.shown);
     changeOwner(traits, {now.st_uid, now.st_gid}, copy.shown, unkept);
     // The copy may have inherited ACLs from its directory.
-    if (!S_ISLNK(a.mode) && !removeLocalXattr(copy, kAccessAcl)) return errorAt(copy.shown);
-    if (S_ISDIR(a.mode) && !removeLocalXattr(copy, client::kDefaultAcl)) return errorAt(copy.shown);
-    std::ranges::partition(traits.xattrs, [](const shard::Xattr& xattr) { return !client::isAcl(xattr.name); });
-    for (const shard::Xattr& xattr : traits.xattrs)
+    if (!S_ISLNK(a.mode) && !removeLocalXattr(copy, kAccessAcl)) return localError(copy.shown);
+    if (S_ISDIR(a.mode) && !removeLocalXattr(copy, kDefaultAcl)) return localError(copy.shown);
+    std::ranges::partition(traits.xattrs, [](const Xattr& xattr) { return !isAcl(xattr.name); });
+    for (const Xattr& xattr : traits.xattrs)
         if (!setLocalXattr(copy, xattr)) giveUpXattr(traits, xattr.name, copy.shown, std::strerror(errno), unkept);
-    const timespec times[2] = {client::timeOf(a.atime), client::timeOf(a.mtime)};
+    const timespec times[2] = {timeOf(a.atime), timeOf(a.mtime)};
     const bool done = copy.fd >= 0 ? ::fchmod(copy.fd, a.mode & 07777) == 0 && ::futimens(copy.fd, times) == 0
                                    : (S_ISLNK(a.mode) || ::chmod(path, a.mode & 07777) == 0) &&
                                          ::utimensat(AT_FDCWD, path, times, AT_SYMLINK_NOFOLLOW) == 0;
-    if (!done) return errorAt(copy.shown);
+    if (!done) return localError(copy.shown);
     return Ok{};
 }
 
-} // namespace skua::cli
+} // namespace skua::client

@@ -1,4 +1,4 @@
-// Traits: what `skua cp` keeps of a file besides its bytes. Where it cannot keep something, it takes rights away rather than
+// Traits: what a copy keeps of a file besides its bytes. Where it cannot keep something, it takes rights away rather than
 // give any, and notes that in an Unkept.
 #pragma once
 
@@ -6,11 +6,11 @@
 #include <map>
 #include "client/vfs/paths/access.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 struct Traits {
     Attributes attributes; // mode, owner and times
-    std::vector<shard::Xattr> xattrs;
+    Xattrs xattrs;
     bool hasAcl() const;
     u32 modeWithoutAcl() const; // nine bits that give nobody more rights than the ACL does
 };
@@ -36,7 +36,7 @@ Result<Traits> localTraits(const std::string& path, const Attributes& attributes
 // Whether this process may give its files that group.
 bool mayUseGroup(u32 gid);
 // The copy has this owner instead of the original's.
-void changeOwner(Traits& traits, client::Owner owner, const std::string& path, Unkept& unkept);
+void changeOwner(Traits& traits, Owner owner, const std::string& path, Unkept& unkept);
 // Drops the extended attributes that SkuaFS does not store, that this user may not set, or that do not fit.
 void fitForSkua(Traits& traits, const std::string& path, Unkept& unkept);
 
@@ -48,4 +48,4 @@ struct LocalCopy {
 // Until this call, only the copy's owner may have access to it.
 Result<> applyLocally(Traits traits, const LocalCopy& copy, Unkept& unkept);
 
-} // namespace skua::cli
+} // namespace skua::client

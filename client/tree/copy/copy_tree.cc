@@ -1,13 +1,11 @@
 // Copier, directories.
 #include <dirent.h>
-#include <fcntl.h>
-#include <unistd.h>
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include "client/tree/copy/copier.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 namespace {
 
@@ -17,7 +15,7 @@ constexpr u32 kMaxDepth = 1024;
 Result<std::vector<std::string>> namesIn(const std::string& dir) {
     std::vector<std::string> names;
     DIR* d = ::opendir(dir.c_str());
-    if (!d) return Error(fromErrno(errno), dir + ": " + std::strerror(errno));
+    if (!d) return localError(dir);
     errno = 0; // the end and an error look the same otherwise
     while (const dirent* e = ::readdir(d)) {
         if (std::strcmp(e->d_name, ".") != 0 && std::strcmp(e->d_name, "..") != 0) names.emplace_back(e->d_name);
@@ -49,11 +47,11 @@ Task<Result<>> Copier::treeNow(Job job, u32 depth) {
     }
     CO_TRY(auto jobs, co_await jobsIn(job, made));
     for (Job& below : jobs) {
-        if (hopeless()) break;
+        if (hopeless_) break;
         if (!below.fromSkua()) {
             struct stat st;
             if (lstat(below.source.c_str(), &st) != 0) {
-                failed(below.source + ": " + std::strerror(errno));
+                failures_.emplace_back(below.source + ": " + std::strerror(errno));
                 continue;
             }
             below.takeSource(st);
@@ -76,15 +74,15 @@ Task<Result<std::vector<Copier::Job>>> Copier::jobsIn(Job job, InodeId made) {
     std::vector<Job> jobs;
     const auto add = [&](const std::string& name) -> Job& {
         Job& below = jobs.emplace_back();
-        below.source = client::joinPath(job.source, name);
-        below.target = client::joinPath(job.target, name);
+        below.source = joinPath(job.source, name);
+        below.target = joinPath(job.target, name);
         below.dir = made;
         below.name = name;
         return below;
     };
     if (job.fromSkua()) {
         CO_TRY(const auto all, co_await fs_.listIn(job.attributes.inode, job.source));
-        for (const client::Listed& e : all)
+        for (const Listed& e : all)
             if (e.attributes) add(e.name).takeSource(*e.attributes); // else it vanished meanwhile
     } else {
         CO_TRY(const auto names, namesIn(job.source));
@@ -93,7 +91,7 @@ Task<Result<std::vector<Copier::Job>>> Copier::jobsIn(Job job, InodeId made) {
     if (!options_.update || !job.toSkua()) co_return jobs;
     CO_TRY(const auto there, co_await fs_.listIn(made, job.target));
     for (Job& below : jobs) {
-        const auto found = std::ranges::lower_bound(there, below.name, {}, &client::Listed::name);
+        const auto found = std::ranges::lower_bound(there, below.name, {}, &Listed::name);
         if (found != there.end() && found->name == below.name) below.there = found->attributes;
     }
     co_return jobs;
@@ -104,17 +102,15 @@ Task<Result<InodeId>> Copier::makeRemoteDir(Job job) {
     if (job.name.empty()) co_return kRoot;
     CO_TRY(const Traits traits, co_await traitsInSkua(job));
     const Attributes& a = traits.attributes;
-    const client::Access access{{a.uid, a.gid}, a.mode & 07777, traits.xattrs};
-    auto made = co_await client::makeDirectory(client_.metadata, job.dir, job.name, access);
+    const Access access{{a.uid, a.gid}, a.mode & 07777, traits.xattrs};
+    auto made = co_await makeDirectory(metadata_, job.dir, job.name, access);
     if (made.code() == Code::Exists) {
-        const auto there = co_await client_.metadata.lookup(job.dir, job.name);
-        if (!there) co_return client::withPath(there.error(), job.target);
-        if (!there->inode.isDirectory()) co_return Error(Code::NotDirectory, job.target + " exists, but is not a directory");
-        const auto merged = co_await mergeRemoteDir(job, traits, there->attributes);
-        if (!merged) co_return client::withPath(merged.error(), job.target);
-        made = there->attributes;
+        CO_TRY_AT(job.target, const auto there, co_await metadata_.lookup(job.dir, job.name));
+        if (!there.inode.isDirectory()) co_return Error(Code::NotDirectory, job.target + " exists, but is not a directory");
+        CO_TRY_OK_AT(job.target, co_await mergeRemoteDir(job, traits, there.attributes));
+        made = there.attributes;
     }
-    if (!made) co_return client::withPath(made.error(), job.target);
+    if (!made) co_return withPath(made.error(), job.target);
     late_.push_back({made->inode, job.target, {a, {}}});
     co_return made->inode;
 }
@@ -122,20 +118,19 @@ Task<Result<InodeId>> Copier::makeRemoteDir(Job job) {
 // A directory that exists may have other files, to which nobody must gain access. So it keeps its owner and ACLs, and only
 // loses the rights that the source does not give. An empty one has nothing to protect but its mode.
 Task<Result<>> Copier::mergeRemoteDir(Job job, Traits traits, Attributes there) {
-    client::Metadata& metadata = client_.metadata;
-    CO_TRY(const auto has, co_await client::xattrsOf(metadata, there));
+    CO_TRY(const auto has, co_await xattrsOf(metadata_, there));
     const Attributes& wanted = traits.attributes;
-    const auto lacking = [&](const shard::Xattr& xattr) { return std::ranges::find(has, xattr) == has.end(); };
-    const auto acls = [](std::vector<shard::Xattr> xattrs) {
-        std::erase_if(xattrs, [](const shard::Xattr& xattr) { return !client::isAcl(xattr.name); });
-        std::ranges::sort(xattrs, {}, &shard::Xattr::name);
+    const auto lacking = [&](const Xattr& xattr) { return std::ranges::find(has, xattr) == has.end(); };
+    const auto acls = [](Xattrs xattrs) {
+        std::erase_if(xattrs, [](const Xattr& xattr) { return !isAcl(xattr.name); });
+        std::ranges::sort(xattrs, {}, &Xattr::name);
         return xattrs;
     };
     const bool same_users = wanted.uid == there.uid && wanted.gid == there.gid && acls(has) == acls(traits.xattrs);
     const bool adopts = there.entries == 0 && acls(has).empty() && !(there.mode & S_ISGID) && (root_ || there.uid == wanted.uid);
-    for (const shard::Xattr& xattr : traits.xattrs) {
-        if (client::isAcl(xattr.name) || !lacking(xattr)) continue;
-        const auto set = co_await metadata.setXattr(there.inode, xattr.name, xattr.value.value, shard::XattrMode::kAny);
+    for (const Xattr& xattr : traits.xattrs) {
+        if (isAcl(xattr.name) || !lacking(xattr)) continue;
+        const auto set = co_await storeXattr(metadata_, there.inode, xattr.name, xattr.value);
         if (set.code() != Code::NoSpace) CO_TRY_OK(set);
         else unkept_.add(job.target, "the extended attribute " + xattr.name, "the directory's other attributes leave no room");
     }
@@ -148,14 +143,14 @@ Task<Result<>> Copier::mergeRemoteDir(Job job, Traits traits, Attributes there) 
         set.mode = mode & ~077u;
         set.uid = wanted.uid;
         set.gid = wanted.gid;
-        CO_TRY_OK(co_await metadata.setAttr(set));
+        CO_TRY_OK(co_await metadata_.setAttr(set));
         traits.xattrs = acls(traits.xattrs);
         const u32 whole = std::exchange(traits.attributes.mode, S_IFDIR | mode);
         CO_TRY_OK(co_await setTraits(there.inode, traits));
         traits.attributes.mode = whole;
     } else if (mode != (there.mode & 07777)) {
         set.mode = mode;
-        CO_TRY_OK(co_await metadata.setAttr(set));
+        CO_TRY_OK(co_await metadata_.setAttr(set));
     }
     if (mode != (wanted.mode & 07777) || !(same_users || adopts))
         unkept_.add(job.target, "the owner, mode or ACL", "the directory exists, and a copy gives nobody more access to it");
@@ -165,19 +160,18 @@ Task<Result<>> Copier::mergeRemoteDir(Job job, Traits traits, Attributes there) 
 // Until finishDirs(), only its owner has access to a new one, and nobody has more access to an old one than to the source.
 Task<Result<>> Copier::makeLocalDir(Job job) {
     CO_TRY(Traits traits, co_await traitsOf(job));
-    const auto error = [&] { return Error(fromErrno(errno), job.target + ": " + std::strerror(errno)); };
     if (::mkdir(job.target.c_str(), 0700) != 0) {
         struct stat st;
-        if (errno != EEXIST || (job.top ? stat : lstat)(job.target.c_str(), &st) != 0) co_return error();
+        if (errno != EEXIST || (job.top ? stat : lstat)(job.target.c_str(), &st) != 0) co_return localError(job.target);
         if (!S_ISDIR(st.st_mode)) co_return Error(Code::NotDirectory, job.target + " exists, but is not a directory");
         if (!root_ && st.st_uid != ::geteuid()) {
             unkept_.add(job.target, "the owner, mode or ACL", "the directory exists, and belongs to another user");
             co_return Ok{};
         }
         const u32 mode = (st.st_mode & (traits.modeWithoutAcl() | 07000)) | 0700;
-        if (mode != (st.st_mode & 07777) && ::chmod(job.target.c_str(), mode) != 0) co_return error();
+        if (mode != (st.st_mode & 07777) && ::chmod(job.target.c_str(), mode) != 0) co_return localError(job.target);
     }
-    late_.push_back({InodeId{}, job.top ? client::joinPath(job.target, "") : job.target, std::move(traits)});
+    late_.push_back({InodeId{}, job.top ? joinPath(job.target, "") : job.target, std::move(traits)});
     co_return Ok{};
 }
 
@@ -187,7 +181,7 @@ Task<> Copier::finishDirs() {
         const LateDir& dir = late_[i - 1];
         if (dir.inode.none()) {
             if (auto done = applyLocally(dir.traits, {dir.path, dir.path}, unkept_); !done) failed(done.error());
-        } else if (!hopeless()) {
+        } else if (!hopeless_) {
             co_await jobs_.acquire();
             tasks_.spawn(finishDir(i - 1));
         }
@@ -197,14 +191,11 @@ Task<> Copier::finishDirs() {
 }
 
 Task<> Copier::finishDir(std::size_t n) {
-    shard::SetAttr set;
-    set.inode = late_[n].inode;
-    set.atime = late_[n].traits.attributes.atime;
-    set.mtime = late_[n].traits.attributes.mtime;
-    auto done = co_await client_.metadata.setAttr(set);
-    if (!done) failed(client::withPath(done.error(), late_[n].path));
+    const Attributes& a = late_[n].traits.attributes;
+    const auto done = co_await fs_.utimes(late_[n].inode, a.atime, a.mtime);
+    if (!done) failed(withPath(done.error(), late_[n].path));
     jobs_.release();
     co_return Ok{};
 }
 
-} // namespace skua::cli
+} // namespace skua::client

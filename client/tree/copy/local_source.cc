@@ -6,8 +6,9 @@
 #include <cerrno>
 #include <cstring>
 #include <vector>
+#include "client/tree/copy/local_files.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 namespace {
 constexpr std::size_t kAhead = 4;       // buffers being read or waiting
@@ -31,20 +32,14 @@ LocalSource::LocalSource(Ring& ring, BufferPool& buffers, int fd, bool with_sum)
 LocalSource::Direct LocalSource::direct() {
     if (!positioned_ || sparse_ || with_sum_ || next_ >= size_) return {};
     const auto read = [fd = fd_](u64 at, std::span<const iovec> into) -> Result<> {
-        std::vector<iovec> left(into.begin(), into.end());
-        for (std::size_t first = 0; first < left.size();) {
-            const ssize_t n = ::preadv(fd, &left[first], static_cast<int>(left.size() - first), static_cast<off_t>(at));
+        std::vector<iovec> all(into.begin(), into.end());
+        for (std::span left(all); !left.empty();) {
+            const ssize_t n = ::preadv(fd, left.data(), static_cast<int>(left.size()), static_cast<off_t>(at));
             if (n < 0 && errno == EINTR) continue;
             if (n < 0) return Error(fromErrno(errno), std::strerror(errno));
             if (n == 0) return shorter();
             at += static_cast<u64>(n);
-            for (auto rest = static_cast<std::size_t>(n); rest > 0;) {
-                const std::size_t part = std::min(rest, left[first].iov_len);
-                left[first].iov_base = static_cast<u8*>(left[first].iov_base) + part;
-                left[first].iov_len -= part;
-                rest -= part;
-                if (left[first].iov_len == 0) first++;
-            }
+            consume(left, static_cast<std::size_t>(n));
         }
         return Ok{};
     };
@@ -53,7 +48,6 @@ LocalSource::Direct LocalSource::direct() {
 
 void LocalSource::taken(u64 bytes) {
     next_ += bytes;
-    given_bytes_ += bytes;
     if (counter) *counter += bytes;
 }
 
@@ -65,8 +59,8 @@ bool LocalSource::shrunk() const {
 Result<u64> LocalSource::nextData() const {
     const off_t data = ::lseek(fd_, static_cast<off_t>(next_), SEEK_DATA);
     if (data >= 0) return std::min(size_, static_cast<u64>(data));
-    if (errno != ENXIO) return Error(fromErrno(errno), name + ": its holes cannot be found: " + std::strerror(errno));
-    if (shrunk()) return client::withPath(shorter(), name);
+    if (errno != ENXIO) return localError(name + ": its holes cannot be found");
+    if (shrunk()) return withPath(shorter(), name);
     return size_;
 }
 
@@ -112,9 +106,9 @@ Task<> LocalSource::readSlot(Slot* slot) {
         const u64 at = positioned_ ? slot->at + slot->got : ~0ull;
         auto read = ring_.read(fd_, slot->buffer.data() + slot->got, slot->want - slot->got, at);
         const auto n = co_await read;
-        if (!n) slot->result = client::withPath(n.error(), name);
+        if (!n) slot->result = withPath(n.error(), name);
         // Files of /sys say more than they have; one that lost its end since is half of two files.
-        else if (*n == 0 && positioned_ && shrunk()) slot->result = client::withPath(shorter(), name);
+        else if (*n == 0 && positioned_ && shrunk()) slot->result = withPath(shorter(), name);
         if (!n || *n == 0) {
             ended_ = true;
             break;
@@ -128,7 +122,7 @@ Task<> LocalSource::readSlot(Slot* slot) {
     co_return Ok{};
 }
 
-Task<Result<client::Source::Some>> LocalSource::next() {
+Task<Result<Source::Some>> LocalSource::next() {
     Some some;
     current_.reset();
     topUp();
@@ -144,13 +138,8 @@ Task<Result<client::Source::Some>> LocalSource::next() {
     topUp();
     some.hole = current_->hole;
     if (some.hole == 0) some.bytes = {current_->buffer.data(), current_->got};
-    if (with_sum_) {
-        if (some.hole) sum.addZeros(some.hole);
-        else sum.add(some.bytes);
-    }
-    const u64 bytes = some.hole + some.bytes.size();
-    given_bytes_ += bytes;
-    if (counter) *counter += bytes;
+    if (with_sum_) sum.add(some);
+    if (counter) *counter += some.hole + some.bytes.size();
     co_return some;
 }
 
@@ -160,4 +149,4 @@ Task<> LocalSource::close() {
     co_return Ok{};
 }
 
-} // namespace skua::cli
+} // namespace skua::client

@@ -1,7 +1,7 @@
 // LocalSource: the bytes of a local file or pipe for the client library: some MiB read ahead by io_uring, holes
 // as holes. Keeps the sum of what it gave.
 //
-//   LocalSource source(ring, buffers, fd, size);  ...  putFile(..., source);  co_await source.close();
+//   LocalSource source(ring, buffers, fd);  ...  putFile(..., source);  co_await source.close();
 //
 // close() before it dies, always: reads may be under way. The descriptor stays the caller's.
 #pragma once
@@ -9,16 +9,15 @@
 #include <deque>
 #include <memory>
 #include "client/tree/copy/sum.h"
-#include "client/vfs/paths/files.h"
 #include "core/async/ring.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 inline constexpr std::size_t kLocalBuffer = 2u << 20; // of the pool that is handed in
 
-class LocalSource final : public client::Source {
+class LocalSource final : public Source {
 public:
-    // `size` as fstat said; 0, a pipe or a terminal: until there is no more.
+    // A regular file is read up to the size that it has now. An empty one, a pipe or a terminal is read until it ends.
     LocalSource(Ring& ring, BufferPool& buffers, int fd, bool with_sum = false);
     Task<Result<Some>> next() override;
     // A regular file without holes whose sum nobody wants.
@@ -27,7 +26,6 @@ public:
     u64 knownData() const override { return sparse_ ? 0 : size_ - std::min(size_, next_); }
     Task<> close();
 
-    u64 given() const { return given_bytes_; }
     std::string name = "standard input"; // for messages
     u64* counter = nullptr;              // is raised by what is given, for progress
     Sum sum;                             // of what was given, if asked for
@@ -52,10 +50,10 @@ private:
     const int fd_;
     const bool with_sum_;
     bool positioned_ = false, sparse_ = false, ended_ = false, reading_ = false;
-    u64 size_ = 0, next_ = 0, given_bytes_ = 0;
+    u64 size_ = 0, next_ = 0;
     std::deque<std::unique_ptr<Slot>> slots_;
     std::unique_ptr<Slot> current_; // whose bytes the caller has
     TaskGroup reads_;
 };
 
-} // namespace skua::cli
+} // namespace skua::client

@@ -3,11 +3,11 @@
 #pragma once
 
 #include <array>
-#include <memory>
-#include <span>
-#include "core/base/types.h"
+#include "client/vfs/paths/source.h"
 
-namespace skua::cli {
+struct XXH3_state_s;
+
+namespace skua::client {
 
 class Sum {
 public:
@@ -16,11 +16,19 @@ public:
     Sum(const Sum&) = delete;
     void add(std::span<const u8> bytes);
     void addZeros(u64 count);
-    std::array<u64, 2> value() const;
+    void add(const Source::Some& some) { some.hole > 0 ? addZeros(some.hole) : add(some.bytes); }
+    using Value = std::array<u64, 2>;
+    Value value() const;
 
 private:
-    struct Inner;
-    std::unique_ptr<Inner> inner_;
+    void endPiece();
+
+    XXH3_state_s *all_, *piece_;
+    u64 size_ = 0;
+    bool zero_ = true; // the piece, so far
 };
 
-} // namespace skua::cli
+// Reads all that the source still has.
+Task<Result<Sum::Value>> sumOf(Source& source);
+
+} // namespace skua::client

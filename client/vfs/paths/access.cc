@@ -13,22 +13,19 @@ Access inheritFrom(const Attributes& dir, const std::string& defaults, Owner own
     std::optional<Acl> acl = Acl::parse(defaults);
     is.mode &= acl ? 07000 | acl->mode() : ~umask;
     if (!acl) return is;
-    if (S_ISDIR(mode)) is.acls.push_back({kDefaultAcl, {defaults}});
+    if (S_ISDIR(mode)) is.acls.push_back({kDefaultAcl, defaults});
     acl->setMode(is.mode);
-    if (acl->saysMoreThanMode()) is.acls.push_back({kAccessAcl, {acl->bytes()}});
+    if (acl->saysMoreThanMode()) is.acls.push_back({kAccessAcl, acl->bytes()});
     return is;
 }
 
 Task<Result<Attributes>> passOn(Metadata& metadata, Access access, Attributes made) {
     if (access.acls.empty()) co_return made;
-    for (const shard::Xattr& acl : access.acls) {
-        CO_TRY_OK(co_await metadata.setXattr(made.inode, acl.name, acl.value.value, shard::XattrMode::kAny));
-    }
+    for (const Xattr& acl : access.acls) CO_TRY_OK(co_await storeXattr(metadata, made.inode, acl.name, acl.value));
     shard::SetAttr set;
     set.inode = made.inode;
     set.mode = access.mode;
-    auto done = co_await metadata.setAttr(set);
-    co_return done;
+    co_return co_await metadata.setAttr(set);
 }
 
 Task<Result<std::string>> defaultAclOf(Metadata& metadata, InodeId dir) {
@@ -54,23 +51,6 @@ Task<Result<Attributes>> makeDirectory(Metadata& metadata, InodeId dir, std::str
     auto complete = co_await passOn(metadata, access, made);
     if (!complete) (void)co_await metadata.rmdir(dir, name);
     co_return complete;
-}
-
-Task<Result<std::vector<shard::Xattr>>> xattrsOf(Metadata& metadata, Attributes attributes) {
-    CO_TRY(const auto names, co_await metadata.listXattr(attributes.inode));
-    std::vector<shard::Xattr> all;
-    for (const std::string& name : names) {
-        if (name == kUndeleteXattr) continue;
-        auto value = co_await metadata.getXattr(attributes.inode, name);
-        if (value.code() == Code::NoAttribute) continue;
-        if (!value) co_return value.error();
-        if (auto acl = Acl::parse(*value); acl && name == kAccessAcl) {
-            acl->setMode(attributes.mode);
-            *value = acl->bytes();
-        }
-        all.push_back({name, {std::move(*value)}});
-    }
-    co_return all;
 }
 
 } // namespace skua::client

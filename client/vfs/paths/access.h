@@ -2,15 +2,14 @@
 // rules, which are those of Linux: a setgid directory passes on its group, and a default ACL takes the place of the umask.
 #pragma once
 
-#include "client/meta/metadata.h"
-#include "client/vfs/paths/acl.h"
+#include "client/vfs/paths/xattr.h"
 
 namespace skua::client {
 
 struct Access {
     Owner owner;
     u32 mode = 0; // without the type
-    std::vector<shard::Xattr> acls;
+    Xattrs acls;
     // Directories and special files get their ACLs in further steps. Until then, only the owner has access.
     u32 modeAtFirst() const { return acls.empty() ? mode : mode & ~077u; }
 };
@@ -32,10 +31,5 @@ Task<Result<std::string>> defaultAclOf(Metadata& metadata, InodeId dir);
 Task<Result<Access>> accessIn(Metadata& metadata, InodeId dir, Creator creator, u32 type);
 // Makes a directory with its ACLs, or leaves none.
 Task<Result<Attributes>> makeDirectory(Metadata& metadata, InodeId dir, std::string name, Access access);
-
-// A directory keeps in this attribute what undeleteTree() has restored in it. It is neither listed nor copied.
-inline constexpr const char* kUndeleteXattr = "system.skua.undelete";
-// All other extended attributes of an inode. Its access ACL agrees with the mode in `attributes`.
-Task<Result<std::vector<shard::Xattr>>> xattrsOf(Metadata& metadata, Attributes attributes);
 
 } // namespace skua::client

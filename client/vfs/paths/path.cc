@@ -1,8 +1,6 @@
 #include "client/vfs/paths/path.h"
 
-#include <sys/stat.h>
-#include <deque>
-#include "client/client.h"
+#include "client/vfs/paths/path_walk.h"
 #include "core/data/names.h"
 
 namespace skua::client {
@@ -43,11 +41,19 @@ std::string lastName(std::string_view path) {
     return std::string(cut == std::string_view::npos ? path : path.substr(cut + 1));
 }
 
+Result<std::string> remotePath(const std::string& text) {
+    std::string path = isRemote(text) ? text.substr(5) : text;
+    if (path.empty() && isRemote(text)) path = "/";
+    if (path.empty() || path[0] != '/')
+        return Error(Code::Invalid, "\"" + text + "\" is not a path in SkuaFS; write /dir/file or skua:/dir/file");
+    return path;
+}
+
 namespace {
 
 struct Step {
     std::string name;
-    Attributes attributes; // of the directory
+    Attributes attributes;
 };
 
 std::string textOf(const std::vector<Step>& way) {
@@ -56,87 +62,42 @@ std::string textOf(const std::vector<Step>& way) {
     return path.empty() ? "/" : path;
 }
 
-// Ended in "/", "/." or "/..": the last name must be a directory, and links are followed.
-bool meansDirectory(std::string_view path) {
-    return path.ends_with('/') || path.ends_with("/.") || path.ends_with("/..") || path == "." || path == "..";
-}
-
 } // namespace
 
 Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow, std::optional<Creator> make) {
-    auto split = splitPath(path);
-    if (!split) co_return withPath(split.error(), path);
-    std::deque<std::string> left(split->begin(), split->end());
-    const bool directory = meansDirectory(path);
-    std::vector<Step> way;
+    CO_TRY_AT(path, const auto names, splitPath(path));
+    const bool directory = path.ends_with('/') || path.ends_with("/.");
     Step root;
     root.attributes.inode = kRoot;
-    way.push_back(root);
-    int links = 0;
-    while (!left.empty()) {
-        const std::string name = left.front();
-        left.pop_front();
-        if (name == "..") {
-            if (way.size() > 1) way.pop_back();
+    PathWalk walk(root, path, names, directory ? Follow::kLast : follow, directory);
+    const std::vector<Step>& way = walk.way();
+    for (auto name = walk.next(); name; name = walk.next()) {
+        const InodeId dir = walk.here().attributes.inode;
+        const auto named = [&] { return joinPath(textOf(way), *name); };
+        const auto entry = co_await metadata.lookup(dir, *name);
+        if (entry.code() == Code::NotFound && walk.atLastName()) co_return Place{dir, *name, {}, named()};
+        if (entry.code() == Code::NotFound && make) {
+            CO_TRY_AT(textOf(way), Access access, co_await accessIn(metadata, dir, *make, S_IFDIR));
+            access.mode |= 0300;
+            const auto made = co_await makeDirectory(metadata, dir, *name, access);
+            if (!made && made.code() != Code::Exists) co_return withPath(made.error(), named());
+            walk.repeat(*name); // it is there now, by us or somebody else
             continue;
         }
-        const bool last = left.empty();
-        const InodeId dir = way.back().attributes.inode;
-        auto entry = co_await metadata.lookup(dir, name);
-        if (!entry) {
-            if (entry.code() == Code::NotFound && last) {
-                Place place;
-                place.dir = dir;
-                place.name = name;
-                place.path = joinPath(textOf(way), name);
-                co_return place;
-            }
-            if (entry.code() != Code::NotFound || !make) co_return withPath(entry.error(), joinPath(textOf(way), name));
-            auto access = co_await accessIn(metadata, dir, *make, S_IFDIR);
-            if (!access) co_return withPath(access.error(), textOf(way));
-            access->mode |= 0300;
-            auto made = co_await makeDirectory(metadata, dir, name, *access);
-            if (!made && made.code() != Code::Exists) co_return withPath(made.error(), joinPath(textOf(way), name));
-            left.push_front(name); // it is there now, by us or somebody else
-            continue;
+        CO_TRY_OK_AT(named(), entry);
+        CO_TRY(const bool follows, walk.follows(entry->attributes.mode));
+        if (follows) {
+            CO_TRY_AT(named(), const std::string target, co_await metadata.readLink(entry->inode));
+            CO_TRY_OK(walk.expand(target));
+        } else if (!walk.enter({*name, entry->attributes}, entry->attributes.mode)) {
+            co_return Error(Code::NotDirectory, textOf(way));
         }
-        const bool is_link = (entry->attributes.mode & 0170000) == 0120000;
-        if (is_link && (!last || follow == Follow::kLast || directory)) {
-            if (++links > kMaxLinksFollowed) co_return Error(Code::Invalid, path + ": more than 40 symlinks (a loop?)");
-            auto target = co_await metadata.readLink(entry->inode);
-            if (!target) co_return withPath(target.error(), joinPath(textOf(way), name));
-            auto parts = splitPath(*target);
-            if (!parts) co_return withPath(parts.error(), path);
-            if (parts->size() + left.size() > kMaxPath) co_return Error(Code::NameTooLong, path);
-            if (target->starts_with('/')) way.resize(1);
-            left.insert(left.begin(), parts->begin(), parts->end());
-            continue;
-        }
-        if (entry->inode.isDirectory()) {
-            Step step;
-            step.name = name;
-            step.attributes = entry->attributes;
-            way.push_back(step);
-            continue;
-        }
-        if (!last || directory) co_return Error(Code::NotDirectory, joinPath(textOf(way), name));
-        Place place;
-        place.dir = dir;
-        place.name = name;
-        place.attributes = entry->attributes;
-        place.path = joinPath(textOf(way), name);
-        co_return place;
     }
-    Place place;
-    place.path = textOf(way);
-    place.attributes = way.back().attributes;
+    Place place{{}, walk.here().name, walk.here().attributes, textOf(way)};
     if (way.size() > 1) {
         place.dir = way[way.size() - 2].attributes.inode;
-        place.name = way.back().name;
     } else {
-        auto attributes = co_await metadata.getAttr(kRoot);
-        if (!attributes) co_return withPath(attributes.error(), path);
-        place.attributes = *attributes;
+        CO_TRY_AT(path, place.attributes, co_await metadata.getAttr(kRoot));
     }
     co_return place;
 }

@@ -1,19 +1,26 @@
-// Paths: from "/a/b/c" to inodes, following symlinks (at most 40), `.` and `..`.
+// Paths as text, and their resolution at the servers, by the rules of path_walk.h.
 //
-// `..` goes back along the way that was walked, so that "/link/.." is where the link led from there.
-// Errors name the path and the part that failed. A path has at most 4,096 bytes.
+// Errors name the path, or the part of it that failed. A path has at most 4,096 bytes.
 #pragma once
 
 #include <optional>
 #include <string>
+#include <tuple>
 #include <vector>
-#include "client/meta/metadata.h"
+#include "client/client.h"
 #include "client/vfs/paths/access.h"
+
+// As CO_TRY and CO_TRY_OK, but an error gets `path` in front of its detail.
+#define CO_TRY_AT(path, decl, ...)                                                                             \
+    auto SKUA_CAT(try_, __LINE__) = (__VA_ARGS__);                                                             \
+    if (!SKUA_CAT(try_, __LINE__)) co_return ::skua::client::withPath(SKUA_CAT(try_, __LINE__).error(), path); \
+    decl = std::move(*SKUA_CAT(try_, __LINE__))
+#define CO_TRY_OK_AT(path, ...) \
+    do { CO_TRY_AT(path, std::ignore, __VA_ARGS__); } while (0)
 
 namespace skua::client {
 
 inline constexpr std::size_t kMaxPath = 4096;
-inline constexpr int kMaxLinksFollowed = 40;
 
 enum class Follow : u8 { kLast, kNotLast }; // a symlink at the end: followed, or what is meant
 
@@ -36,5 +43,10 @@ Result<std::vector<std::string>> splitPath(std::string_view path);
 std::string joinPath(std::string_view dir, std::string_view name);
 std::string parentOf(std::string_view path); // "/" of "/"
 std::string lastName(std::string_view path);
+
+// Users write "skua:/a" where a path could also be a local one.
+inline bool isRemote(const std::string& text) { return text.starts_with("skua:"); }
+// "skua:/a" -> "/a"; a bare "/a" too. Invalid: it is no remote path.
+Result<std::string> remotePath(const std::string& text);
 
 } // namespace skua::client

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <algorithm>
+#include "client/vfs/paths/path_walk.h"
 
 namespace skua::vfs {
 
@@ -13,37 +14,26 @@ Paths::Found::~Found() {
 
 Task<Result<Paths::Found>> Paths::walk(std::string path, Follow follow) {
     Found found(vfs_.nodes);
-    CO_TRY(std::vector<std::string> rest, client::splitPath(path));
-    std::ranges::reverse(rest);
+    CO_TRY(const auto names, client::splitPath(path));
     const bool dot = path.ends_with("/.") || path.ends_with("/./");
     found.slash = dot || path.ends_with('/');
-    std::vector<NodePtr> way{vfs_.nodes.of(1)};
-    for (int links = 0; !rest.empty();) {
-        const std::string name = std::move(rest.back());
-        rest.pop_back();
-        if (!way.back()->directory()) co_return Error(Code::NotDirectory, path);
-        if (name == "..") {
-            if (way.size() > 1) way.pop_back();
-            continue;
+    client::PathWalk walk(vfs_.nodes.of(1), path, names, dot ? Follow::kLast : follow, found.slash);
+    for (auto name = walk.next(); name; name = walk.next()) {
+        found.name = *name;
+        found.dir = walk.here();
+        const auto next = co_await vfs_.names.lookup(found.dir, *name);
+        if (next.code() == Code::NotFound && walk.atLastName() && !dot) co_return std::move(found);
+        CO_TRY_AT(path, const NodePtr node, next);
+        found.lookedUp_.push_back(node);
+        CO_TRY(const bool follows, walk.follows(node->attributes.mode));
+        if (follows) {
+            CO_TRY(const std::string target, co_await vfs_.names.readLink(node));
+            CO_TRY_OK(walk.expand(target));
+        } else if (!walk.enter(node, node->attributes.mode)) {
+            co_return Error(Code::NotDirectory, path);
         }
-        found.name = name;
-        found.dir = way.back();
-        const auto next = co_await vfs_.names.lookup(found.dir, name);
-        if (next.code() == Code::NotFound && rest.empty() && !dot) co_return std::move(found);
-        if (!next) co_return client::withPath(next.error(), path);
-        found.lookedUp_.push_back(*next);
-        if (!S_ISLNK((*next)->attributes.mode) || (rest.empty() && follow == Follow::kNotLast && !dot)) {
-            way.push_back(*next);
-            continue;
-        }
-        if (++links > client::kMaxLinksFollowed) co_return Error(Code::Invalid, path + " has too many symlinks");
-        CO_TRY(const std::string target, co_await vfs_.names.readLink(*next));
-        CO_TRY(const std::vector<std::string> parts, client::splitPath("/" + target));
-        rest.insert(rest.end(), parts.rbegin(), parts.rend());
-        if (target.starts_with('/')) way.resize(1);
     }
-    found.node = way.back();
-    if (found.slash && !found.node->directory()) co_return Error(Code::NotDirectory, path);
+    found.node = walk.here();
     if (dot || found.lookedUp_.empty() || found.node != found.lookedUp_.back()) { // The path ends without a name.
         found.dir = found.node;
         found.name = ".";

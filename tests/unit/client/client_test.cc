@@ -1,5 +1,6 @@
 // The client library against real shards and a real coordinator in made-up time, with block services that fail.
 #include "client/data/edit.h"
+#include "client/tree/remove.h"
 #include "client/tree/undelete.h"
 #include "tests/unit/support/client_world.h"
 
@@ -620,7 +621,7 @@ TEST(Files, MoveRemoveAndBringBackTrees) {
     EXPECT_EQ(*w.get("/moved/f7"), "x7");
     ASSERT_TRUE(w.run(w.fs.link("/moved/f7", "/t/other")));
     EXPECT_EQ(*w.get("/t/other"), "x7");
-    auto removed = w.run(w.fs.removeTree("/moved"));
+    auto removed = w.run(client::removeTree(w.fs, "/moved"));
     ASSERT_TRUE(removed) << removed.error().message();
     EXPECT_EQ(*removed, 22u);
     EXPECT_EQ(w.run(w.fs.stat("/moved")).code(), Code::NotFound);
@@ -662,7 +663,9 @@ TEST(Files, CopyWithinAndSpace) {
     World w;
     const std::string data = World::bytes(5u << 20);
     ASSERT_TRUE(w.put("/f", data));
-    ASSERT_TRUE(w.run(w.fs.copyFile("/f", "/g", {})));
+    const auto reader = w.run(w.fs.open("/f"));
+    client::ReaderSource source(**reader);
+    ASSERT_TRUE(w.run(w.fs.putFile("/g", {}, source)));
     EXPECT_TRUE(*w.get("/g") == data);
     ASSERT_TRUE(w.run(w.fs.truncate("/g", 100)));
     EXPECT_EQ(*w.get("/g"), data.substr(0, 100));

@@ -1,7 +1,8 @@
 // Trees that are deep or wide: time and memory grow with the work, and no faster.
-#include "client/tree/walk.h"
 #include "client/cli/status/endangered.h"
+#include "client/tree/remove.h"
 #include "client/tree/undelete.h"
+#include "client/tree/walk.h"
 #include "tests/unit/support/client_world.h"
 
 namespace skua::test {
@@ -25,9 +26,9 @@ TEST(DeepTree, IsWalkedWithoutGoingBackToTheRoot) {
     nest(w, kLevels);
     const u64 before = lookups(w);
     u32 seen = 0;
-    cli::Walk walk;
-    walk.enter = [&](const cli::Walked&) { return ++seen > 0; };
-    ASSERT_TRUE(w.run(cli::walkTree(w.fs, "/", walk)));
+    client::Walk walk;
+    walk.enter = [&](const client::Walked&) { return ++seen > 0; };
+    ASSERT_TRUE(w.run(client::walkTree(w.fs, "/", walk)));
     EXPECT_EQ(walk.failures, 0);
     EXPECT_EQ(seen, kLevels + 1);
     EXPECT_LT(lookups(w) - before, 2 * kLevels); // attributes of directories on other shards
@@ -36,7 +37,7 @@ TEST(DeepTree, IsWalkedWithoutGoingBackToTheRoot) {
 TEST(DeepTree, IsRemovedAndBroughtBackWhole) {
     World w;
     nest(w, kLevels);
-    const auto removed = w.run(w.fs.removeTree("/d"));
+    const auto removed = w.run(client::removeTree(w.fs, "/d"));
     ASSERT_TRUE(removed) << removed.error().message();
     EXPECT_EQ(*removed, kLevels);
     client::Undeleted back;
@@ -74,14 +75,8 @@ TEST(WideTree, ModesOfAllAreChangedAndLinksAreLeftAlone) {
     World w;
     for (int i = 0; i < 100; i++) ASSERT_TRUE(w.put("/f" + std::to_string(i), "x"));
     ASSERT_TRUE(w.run(w.fs.symlink("f1", "/link", {})));
-    const auto set = [](const cli::Walked& at) -> std::optional<shard::SetAttr> {
-        shard::SetAttr request;
-        request.inode = at.attributes.inode;
-        request.mode = 0600;
-        if (!at.attributes.inode.isFile()) return std::nullopt;
-        return request;
-    };
-    ASSERT_TRUE(w.run(cli::changeAttributes(w.client, "/", true, set)));
+    client::Walk walk;
+    ASSERT_TRUE(w.run(client::changeModes(w.fs, "/", walk, [](u32) { return 0600u; })));
     for (const client::Listed& e : *w.run(w.fs.list("/")))
         EXPECT_EQ(e.attributes->mode & 0777, e.inode.isFile() ? 0600u : 0777u) << e.name;
 }
@@ -95,7 +90,7 @@ TEST(Undelete, BringsBackTheNewestOfEachNameAlsoOfMoreThanOnePage) {
             client::MemorySource source(text);
             ASSERT_TRUE(w.run(w.fs.putFileAt(dir, "f" + std::to_string(i), {}, source)));
         }
-    ASSERT_TRUE(w.run(w.fs.removeTree("/d")));
+    ASSERT_TRUE(w.run(client::removeTree(w.fs, "/d")));
     client::Undeleted back;
     ASSERT_TRUE(w.run(client::undeleteTree(w.fs, {"/d"}, back)));
     EXPECT_EQ(back.restored, 701u);

@@ -1,5 +1,6 @@
 // What holds when other clients rename, replace and remove files: change times, and what a mount opens.
 #include <sys/stat.h>
+#include "client/tree/remove.h"
 #include "client/vfs/name_checks.h"
 #include "fuse/mount.h"
 #include "tests/unit/support/client_world.h"
@@ -21,7 +22,7 @@ public:
             const cdc::MakeDir make{parent, name.substr(slash + 1), 0755, 0, 0};
             const Attributes made = run(client.metadata.caller().mutate(kCoordinatorGroup, make))->made;
             if (made.inode.shard() != shard) continue;
-            if (i > 0) EXPECT_TRUE(run(fs.removeTree(path)));
+            if (i > 0) EXPECT_TRUE(run(client::removeTree(fs, path)));
             if (i > 0) EXPECT_TRUE(run(fs.rename(name, path)));
             return made.inode;
         }

@@ -6,7 +6,7 @@
 #include <unistd.h>
 #include <string>
 
-namespace skua::cli {
+namespace skua::client {
 namespace {
 
 constexpr u64 kMib = 1u << 20;
@@ -20,15 +20,16 @@ int sparseFile() {
     return fd;
 }
 
-struct Source {
-    explicit Source(int fd) : ring(Ring::makeOrExit()), buffers(kLocalBuffer, 4), source(*ring, buffers, fd) {}
-    ~Source() { runBlocking(*ring, source.close()); }
+struct Reading {
+    explicit Reading(int fd) : ring(Ring::makeOrExit()), buffers(kLocalBuffer, 4), source(*ring, buffers, fd) {}
+    ~Reading() { runBlocking(*ring, source.close()); }
     // All of it; holes as so many zeros that cost nothing.
     Result<u64> readAll() {
-        for (;;) {
+        for (u64 given = 0;;) {
             auto some = runBlocking(*ring, source.next());
             if (!some) return some.error();
-            if (some->hole == 0 && some->bytes.empty()) return source.given();
+            if (some->hole == 0 && some->bytes.empty()) return given;
+            given += some->hole + some->bytes.size();
         }
     }
     std::unique_ptr<Ring> ring;
@@ -39,7 +40,7 @@ struct Source {
 TEST(LocalSource, ASparseFileIsReadToItsEnd) {
     const int fd = sparseFile();
     {
-        Source s(fd);
+        Reading s(fd);
         auto read = s.readAll();
         ASSERT_TRUE(read) << read.error().message();
         EXPECT_EQ(*read, 64 * kMib);
@@ -49,7 +50,7 @@ TEST(LocalSource, ASparseFileIsReadToItsEnd) {
 
 TEST(LocalSource, DataThatCannotBeFoundIsAnErrorAndNoZeros) {
     const int fd = sparseFile();
-    Source s(fd);
+    Reading s(fd);
     s.source.name = "disk.img";
     ::close(fd); // lseek() fails, and not with ENXIO
     auto read = s.readAll();
@@ -60,7 +61,7 @@ TEST(LocalSource, DataThatCannotBeFoundIsAnErrorAndNoZeros) {
 TEST(LocalSource, AFileThatLostItsEndIsAnErrorAndNoZeros) {
     const int fd = sparseFile();
     {
-        Source s(fd);
+        Reading s(fd);
         ASSERT_EQ(::ftruncate(fd, 1 * kMib), 0);
         auto read = s.readAll();
         ASSERT_FALSE(read);
@@ -85,4 +86,4 @@ TEST(Sum, IsTheSameForAHoleAndForItsZeros) {
 }
 
 } // namespace
-} // namespace skua::cli
+} // namespace skua::client
