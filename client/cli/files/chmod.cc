@@ -15,8 +15,10 @@ void addChmod(Commands& all) {
         if (auto fine = applyMode(o->mode, 0); !fine) return usage(fine.error().detail);
         client::Walk walk = reportingWalk(o->recursive ? ~0u : 0);
         const auto modeFor = [&](u32 mode) { return *applyMode(o->mode, mode, ourUmask()); };
-        return forEachPath(all.settings, o->paths,
-                           [&](FileSystem& fs, std::string path) { return client::changeModes(fs, path, walk, modeFor); });
+        const int code = forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
+            return client::changeModes(fs, path, walk, modeFor);
+        });
+        return code == kFine && walk.failures ? kFailed : code;
     });
     f.positional("MODE", o->mode, "Octal number, or changes such as u+x,go-w");
     f.positional("PATH", o->paths, "Paths in SkuaFS");

@@ -48,9 +48,10 @@ void addChown(Commands& all) {
         auto ids = idsOf(o->owner);
         if (!ids) return usage(ids.error().detail);
         client::Walk walk = reportingWalk(o->recursive ? ~0u : 0);
-        return forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
+        const int code = forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
             return client::changeOwners(fs, path, walk, ids->uid, ids->gid);
         });
+        return code == kFine && walk.failures ? kFailed : code;
     });
     f.positional("OWNER", o->owner, "USER, USER:GROUP or :GROUP, as names or numbers");
     f.positional("PATH", o->paths, "Paths in SkuaFS");

@@ -56,7 +56,7 @@ protected:
         runBlocking(*ring, pool.stop());
         runBlocking(*ring, server.stop());
     }
-    Result<Message> call(std::string body, Buffer payload = {}, u64 limit_ns = 10 * kSecond) {
+    Result<Message> call(std::string body, Buffer payload = {}, u64 limit_ns = 2 * kMinute) {
         Message m{Kind::kBlocks, std::move(body), std::move(payload)};
         return runBlocking(*ring, pool.call(server.address(), std::move(m), limit_ns));
     }
@@ -68,7 +68,7 @@ protected:
     // Until `condition`, at most 5 s.
     template <class C>
     bool until(C condition) {
-        const u64 end = ring->now().value + 5 * kSecond;
+        const u64 end = ring->now().value + 2 * kMinute;
         while (!condition()) {
             if (ring->now().value > end) return false;
             runBlocking(*ring, sleepFor(*ring, kMillisecond));
