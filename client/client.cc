@@ -83,6 +83,7 @@ Task<> Client::stopped() {
     (void)co_await metadata.leases().stopped();
     (void)co_await metadata.watches().stopped();
     (void)co_await metadata.spread().stopped();
+    (void)co_await metadata.features().stopped();
     (void)co_await cluster.stopped();
     (void)co_await services.background().all();
     co_return Ok{};

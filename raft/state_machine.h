@@ -14,6 +14,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "core/base/features.h"
 #include "core/base/random.h"
 #include "core/base/result.h"
 #include "core/base/version.h"
@@ -32,6 +33,8 @@ struct Time {
     // The group's level (core/base/version.h) as of this entry. The log says it, never the binary: what apply() does may depend
     // on it, and rows and answers have the forms of later levels only from then on.
     u32 level = kOldestLevel;
+
+    bool has(Feature feature) const { return level >= levelFor(feature); }
 };
 
 // May a command that needs this level (core/wire/level.h) go into the log? admit() asks, since a newer client may have sent it:
@@ -81,7 +84,7 @@ public:
     virtual ~Leader() = default;
     // An entry of our own (Command::own). Not remembered; may be lost with the leadership.
     virtual void propose(std::string body) = 0;
-    // From kEarlierWallLevel on (levels.h): the entry has this wall time, which may be before that of earlier entries.
+    // With Feature::kEarlierWall: the entry has this wall time, which may be before that of earlier entries.
     virtual void proposeAt(Wall, std::string body) { propose(std::move(body)); }
     // Asks another group's leader and repeats until it answers (not Busy, NotLeader, Unavailable); the
     // answer comes to StateMachine::heard with this token, on the same leadership, or never.
@@ -135,7 +138,7 @@ public:
     // The group goes on without its last entries, perhaps (skua admin recover-group). Others remember the numbers that those
     // gave: none may be given again.
     virtual void recovered(store::Transaction&) {}
-    // Called after recovered(), from kRaiseLevel on (levels.h). Replicas replay recoveries by earlier releases as they were.
+    // Called after recovered(), with Feature::kRaisedNumbers. Replicas replay recoveries by earlier releases as they were.
     virtual void raiseNumbers(store::Transaction&) {}
     // An earlier clock was ahead, so `now` is before the wall time of earlier entries. True: this command may have that time
     // nevertheless, because its rows are not ordered by time, or no earlier ones stand behind them. An empty body asks

@@ -168,7 +168,7 @@ void Registry::judgeDisks(const store::Reader& r, const Meta& meta, raft::Time n
     const u64 limit = dead_.after_ns ? dead_.after_ns : deadAfter(meta.config.local);
     Meta would = meta; // as Decide will find it
     Decide decide;
-    if (now.level >= kReturnLevel) decide.most_dead = dead_.most_dead;
+    if (now.has(Feature::kReturnedDomains)) decide.most_dead = dead_.most_dead;
     const u32 most = decide.most_dead ? decide.most_dead : deadDomainsPerHour(r, meta);
     std::set<BlockServiceId> waiting;
     Disks::scan(r, Disks::All{}, [&](const DiskKey& key, const StoredDisk& row) {

@@ -76,7 +76,7 @@ bool Levels::allReady(const store::Reader& r, const Aim& aim, Age now) const {
 }
 
 u64 Levels::risesAt(const Aim& aim) const {
-    const bool ends_old_clients = aim.row.level < kNewClientsLevel && aim.level >= kNewClientsLevel;
+    const bool ends_old_clients = aim.row.level < levelFor(Feature::kEdits) && aim.level >= levelFor(Feature::kEdits);
     return std::max(readyFrom_.value + kRaiseAfter, ends_old_clients ? oldClientsUntil_.value : 0);
 }
 

@@ -17,8 +17,7 @@
 namespace skua::registry {
 
 inline constexpr u64 kRaiseAfter = 10 * kMinute;
-// From this level on, clients of earlier releases cannot read every file. It begins by itself only a day after the last of them.
-inline constexpr u32 kNewClientsLevel = 5;
+// Clients of earlier releases cannot read edited files, so Feature::kEdits begins by itself only a day after the last of them.
 inline constexpr u64 kAfterOldClients = kDay;
 inline constexpr u64 kSilentNs = 15 * kSecond; // servers announce themselves every 5 s
 
@@ -29,7 +28,7 @@ public:
     // A heartbeat: it is there, whatever its release.
     void beat(ServerId server, Age now) { servers_[server].beat_at = now; }
     // Every mount asks the registry for its map all the time.
-    void sawClient(u32 protocol) { sawOldClient_ = sawOldClient_ || protocol < kNewClientsLevel; }
+    void sawClient(u32 protocol) { sawOldClient_ = sawOldClient_ || protocol < levelFor(Feature::kEdits); }
     Result<Announce::Reply> announced(const store::Reader& r, const Announce& a, Age now);
     // What is to be proposed now; asked about once a second.
     std::optional<SetLevel> next(const store::Reader& r, Age now);

@@ -105,7 +105,7 @@ void Registry::noteMembers(const store::Reader& r, const GroupRow& told, raft::L
 bool Registry::mayHave(const store::Reader& r, ServerId server, ServerRole role) const {
     // An earlier release cannot read how a rebuilt registry begins.
     const bool rebuilt = role == ServerRole::kRegistry && metaOf(r).version.epoch >= kRebuiltEpoch;
-    return levels_.mayHaveGroups(r, server) && (!rebuilt || levels_.knows(server, kRebuildLevel));
+    return levels_.mayHaveGroups(r, server) && (!rebuilt || levels_.knows(server, levelFor(Feature::kRestore)));
 }
 
 Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {

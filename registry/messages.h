@@ -348,7 +348,6 @@ struct KnownCluster {
 // Format's config for such a registry, instead of RegistryConfig. It has one member; other servers join it.
 inline constexpr const char* kRebuilt = "rebuilt";
 inline constexpr u64 kRebuiltEpoch = 1'000'000'000; // their epochs are seconds since 1970, at least
-inline constexpr u32 kRebuildLevel = 4;             // that members of such a registry must know
 struct RebuiltConfig {
     std::string kind; // kRebuilt: the bytes of a RegistryConfig begin otherwise
     u64 epoch = 0;    // of its maps: higher than that of any map before

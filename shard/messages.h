@@ -59,8 +59,6 @@ struct StageSpans {
         FIELDS(covered)
     };
 };
-// From this level on, a commit may bring its `ctime`, because programs can see the time before the commit is applied.
-inline constexpr u32 kGivenTimesLevel = 6;
 // The change time of an inode that had the time `had`. It is `now` if the client gave none, if the client's clock is wrong or its
 // commit is very late, or if another client has changed the inode since.
 inline Wall changeTime(Wall given, Wall had, Wall now) {
@@ -116,7 +114,6 @@ struct SetContent {
         FIELDS(attributes)
     };
 };
-inline constexpr u32 kEditsLevel = 5;            // of patches, partial spans, quotas and claims
 inline constexpr u32 kMostSpansPerEdit = 1'024;  // in an edit that `cuts`, and in a fold
 inline constexpr u32 kMostPagesPerEdit = 64;     // that its patches touch
 inline constexpr u32 kMostPatchedPages = 16'384; // of one content; more are TooLarge
@@ -156,7 +153,7 @@ struct EditContent {
         GROWN(5, 1)
     };
 };
-// The windows of a content that have patches, in order. NotSupported: the shard has not reached kEditsLevel.
+// The windows of a content that have patches, in order. NotSupported: the shard lacks Feature::kEdits.
 struct GetPatched {
     MESSAGE(31, GetPatched)
     SINCE(5)
@@ -358,8 +355,7 @@ struct SetPolicy {
     FIELDS(dir, own, resolved)
     using Reply = Done;
 };
-// From this level on, a hold on a directory means that the client is writing a new file there.
-inline constexpr u32 kDirectoryHoldsLevel = 6;
+// With Feature::kDirectoryHolds, a hold on a directory means that the client is writing a new file there.
 inline constexpr u64 kDirectoryHoldFor = 30 * kSecond;
 // Open somewhere: not purged within 30 minutes of age. For other clients, a held directory is not empty for kDirectoryHoldFor.
 struct Hold {

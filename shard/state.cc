@@ -5,7 +5,6 @@
 #include "core/data/generation.h"
 #include "core/net/rights.h"
 #include "core/wire/level.h"
-#include "raft/consensus/levels.h"
 #include "raft/replica/backup.h"
 #include "shard/content/patches.h"
 #include "shard/names/expiry.h"
@@ -362,7 +361,7 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     leading_->quotas.report(rows, config_->shard, now.age, leader, lastToken_);
     if (!disks_) return;
     if (config_->shard == kRoot.shard()) leading_->root_scheme.report(rows, *disks_, now.age, leader, lastToken_);
-    if (now.level >= FreeSooner::kSince)
+    if (now.has(Feature::kQuotas))
         if (auto sooner = leading_->reclaim.look(rows, *disks_, config_->shards, now.age))
             leader.propose(wire::encode(Request(std::move(*sooner))));
     leading_->repairs.look(rows, *disks_, now.age);
@@ -381,7 +380,7 @@ void Shard::purgeWhatIsDue(const store::Reader& rows, raft::Time now, raft::Lead
         if (rows.failed()) return;
         l.earliest = first;
     }
-    if (!now.sure && now.level < raft::kEarlierWallLevel) return;
+    if (!now.sure && !now.has(Feature::kEarlierWall)) return;
     if (!now.sure) now.wall = kNoRetentionEnds; // only what is due by age
     if (!l.earliest->due(now)) return;
     l.purging = true;

@@ -13,6 +13,7 @@
 #include <vector>
 #include "cdc/messages.h"
 #include "client/map/cluster.h"
+#include "client/meta/features.h"
 #include "client/meta/file_locks.h"
 #include "client/meta/leases.h"
 #include "client/meta/quotas.h"
@@ -57,6 +58,7 @@ public:
     Leases& leases() { return leases_; }
     FileLocks& locks() { return locks_; }
     Quotas& quotas() { return quotas_; }
+    Features& features() { return features_; }
     Spread& spread() { return spread_; }
     // Stands for this process of the client's machine in past versions.
     Remover remover(u32 pid, std::string program) const { return {salt_ ^ pid, std::move(program)}; }
@@ -163,7 +165,8 @@ private:
     Mend mend_;
     std::map<u64, Remembered> policies_;
     Spread spread_;
-    u32 removersRefused_ = 0; // unlinks to send without their remover, because a shard was below kRemoversLevel
+    Features features_{clock_, cluster_, caller_};
+    u32 removersRefused_ = 0; // unlinks to send without their remover, because a shard lacked Feature::kRemovers
     Quotas quotas_{clock_, caller_};
 };
 

@@ -49,7 +49,7 @@ Task<Result<Attributes>> Metadata::mkdirHere(InodeId dir, std::string name, u32 
 
 Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode, Owner owner) {
     CO_TRY_OK(checkName(name));
-    if (leases_.holds(dir) || spread_.stays(dir)) {
+    if (leases_.holds(dir) || (dir != kRoot && features_.has(Feature::kShardDirectories) && spread_.stays(dir))) {
         auto made = co_await mkdirHere(dir, name, mode, owner);
         if (made && policies_.contains(dir.value) && policies_.size() < kMostPolicies)
             policies_[made->inode.value] = policies_[dir.value]; // it inherits everything
@@ -69,8 +69,8 @@ Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode
 
 Task<Result<>> Metadata::rmdir(InodeId dir, std::string name, Remover remover) {
     CO_TRY_OK(checkName(name));
-    if (remover.process != 0 && !spread_.hasLevel(kRemoversLevel)) remover = {};
-    if (spread_.mayUseShards()) {
+    if (remover.process != 0 && !features_.has(Feature::kRemovers)) remover = {};
+    if (features_.has(Feature::kShardDirectories)) {
         shard::RemoveDirHere here{dir, name, remover};
         auto removed = co_await leases_.mutate(groupOf(dir.shard()), here);
         if (removed) co_return Ok{};
@@ -85,7 +85,7 @@ Task<Result<shard::Unlink::Reply>> Metadata::unlinkEntry(InodeId dir, std::strin
                                                          Remover remover) {
     CO_TRY_OK(checkName(name));
     // A client without leases need not know the level: it tries, because a refusal costs it no batch.
-    const bool accepted = leases_.any() ? spread_.hasLevel(kRemoversLevel) : removersRefused_ == 0;
+    const bool accepted = leases_.any() ? features_.has(Feature::kRemovers) : removersRefused_ == 0;
     if (!accepted) remover = {};
     if (removersRefused_ > 0) removersRefused_--;
     shard::Unlink request{dir, name, expected, hold, remover};

@@ -16,24 +16,16 @@ class Spread {
 public:
     Spread(Clock& clock, Cluster& cluster, net::GroupCaller& caller) : clock_(clock), cluster_(cluster), caller_(caller) {}
     bool stays(InodeId dir);
-    // Shards may make and remove directories without the coordinator: the cluster has that level. Asked in the background.
-    bool mayUseShards();
-    // The cluster has at least this level, as far as is known. If not, the registry is asked in the background.
-    bool hasLevel(u32 level);
-    Task<> stopped();
+    Task<> stopped() { return tasks_.all(); }
 
 private:
     Task<> count(ShardId shard);
-    Task<> askLevel(u32 wanted);
-    Task<bool> shardsHaveLevel();
 
     Clock& clock_;
     Cluster& cluster_;
     net::GroupCaller& caller_;
     std::vector<u64> inodes_; // by shard, as counted last
-    Monotonic countedAt_, levelAt_;
-    u32 level_ = 0;
-    bool askingLevel_ = false;
+    Monotonic countedAt_;
     TaskGroup tasks_;
 };
 

@@ -19,7 +19,6 @@ Wall mtimeOf(const Node& node) {
     return dirty ? node.content->mtime().value_or(node.attributes.mtime) : node.attributes.mtime;
 }
 
-bool serversStoreIt(Vfs& vfs) { return vfs.client.metadata.spread().hasLevel(shard::kGivenTimesLevel); }
 } // namespace
 
 Wall AccessTimes::of(const Node& node) const {
@@ -51,7 +50,7 @@ void AccessTimes::read(const NodePtr& node, int flags) {
     waiting_[node->id.value] = {now, node};
     if (!done_.isSet()) return;
     done_.reset();
-    (void)serversStoreIt(vfs_); // known by the time that it is sent
+    (void)vfs_.givesTimes(); // known by the time that it is sent
     vfs_.start(sendLater());
 }
 
@@ -82,7 +81,7 @@ Task<> AccessTimes::sendLater() {
     for (bool stopped = false; !stopped && !waiting_.empty();) {
         auto waiting = stop_.wait(vfs_.clock, kGather);
         stopped = co_await waiting;
-        if (serversStoreIt(vfs_)) (void)co_await sendAll();
+        if (vfs_.givesTimes()) (void)co_await sendAll();
     }
     done_.set();
     co_return Ok{};

@@ -1,7 +1,6 @@
 #include "client/vfs/vfs.h"
 
 #include "client/vfs/commit/leaving.h"
-#include "core/base/version.h"
 
 namespace skua::vfs {
 
@@ -48,7 +47,7 @@ void Vfs::startBackground() {
 // The first file and the first mkdir should know the level already, also soon after it has risen.
 Task<> Vfs::learnLevel() {
     constexpr int kEagerLooks = 60;
-    for (int look = 0; !stop_.isSet() && !client.metadata.spread().hasLevel(kLevel); look += look < kEagerLooks) {
+    for (int look = 0; !stop_.isSet() && !client.metadata.features().hasAll(); look += look < kEagerLooks) {
         auto next = stop_.wait(clock, look < kEagerLooks ? kSecond : kSpaceEvery);
         (void)co_await next;
     }

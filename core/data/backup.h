@@ -26,7 +26,6 @@ inline constexpr u64 kHoldNs = 5 * kSecond;
 // Rows that were taken are given up when nobody has read of them for so long.
 inline constexpr u64 kUnreadNs = 2 * kMinute;
 inline constexpr std::size_t kPartBytes = 1u << 20;
-inline constexpr u32 kLevelNeeded = 4; // for a restore; a backup changes no rows, and works at any level
 
 struct Row {
     Bytes key, value; // without the group's prefix

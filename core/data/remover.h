@@ -8,7 +8,6 @@
 
 namespace skua {
 
-inline constexpr u32 kRemoversLevel = 6;
 inline constexpr std::size_t kMaxProgramName = 15; // as in Linux; a shard cuts longer ones
 
 struct Remover {

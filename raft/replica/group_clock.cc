@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include "core/base/probe.h"
-#include "raft/consensus/levels.h"
 
 namespace skua::raft {
 
@@ -18,7 +17,7 @@ Moment GroupClock::clock(Moment now, const Group* group) const {
 
 Wall GroupClock::wallFor(Moment now, const Group& group, std::string_view body) {
     const Moment right = clock(now, &group);
-    if (rows_.level() < kEarlierWallLevel || !hosts_.isBack(group.log().lastWall(), right)) return {};
+    if (!rows_.has(Feature::kEarlierWall) || !hosts_.isBack(group.log().lastWall(), right)) return {};
     const Wall wall = std::max(right.wall, Wall{back_.value + 1});
     if (!rows_.machine().fits(rows_.reader(), wall, body)) return {};
     PROBE("a group's time was ahead, and a command has the real time");
@@ -28,7 +27,7 @@ Wall GroupClock::wallFor(Moment now, const Group& group, std::string_view body) 
 Time GroupClock::time(Moment now, const Group* group) const {
     const Moment right = clock(now, group);
     Time time = group ? group->timeNow(right) : Time{right.wall, rows_.applied().age};
-    const bool back = group && rows_.level() >= kEarlierWallLevel && hosts_.isBack(group->log().lastWall(), right);
+    const bool back = group && rows_.has(Feature::kEarlierWall) && hosts_.isBack(group->log().lastWall(), right);
     if (back && rows_.machine().fits(rows_.reader(), right.wall, {})) time.wall = right.wall;
     time.level = rows_.level();
     time.sure = hosts_.sure(now.monotonic) && now.monotonic >= doubtUntil_ && time.wall.value <= right.wall.value + kMinute;

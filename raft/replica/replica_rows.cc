@@ -3,7 +3,6 @@
 #include <algorithm>
 #include "core/base/probe.h"
 #include "raft/consensus/group_log.h"
-#include "raft/consensus/levels.h"
 #include "raft/replica/replies.h"
 
 namespace skua::raft {
@@ -69,7 +68,7 @@ ReplicaRows::Done ReplicaRows::apply(const Entry& entry, Effect& effect) {
             applied.learners = std::move(members.learners);
             applied.configuration = entry.index;
             if (!members.shut_out.empty()) machine_->recovered(t);
-            if (level_ >= kRaiseLevel && raisesNumbers(members)) machine_->raiseNumbers(t);
+            if (has(Feature::kRaisedNumbers) && raisesNumbers(members)) machine_->raiseNumbers(t);
             for (const u64 store : members.shut_out)
                 if (store != 0 && !std::count(applied.shut_out.begin(), applied.shut_out.end(), store))
                     applied.shut_out.push_back(store);

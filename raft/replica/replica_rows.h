@@ -27,6 +27,7 @@ public:
     const Applied& applied() const { return applied_; }
     // What Time::level is for the next entry.
     u32 level() const { return level_; }
+    bool has(Feature feature) const { return level_ >= levelFor(feature); }
 
     enum class Done : u8 {
         kYes,

@@ -23,7 +23,7 @@ std::optional<Answer> said(const Result<Reply>& reply) {
 }
 
 Result<backup::GetLastBackup::Reply> lastBackup(const store::Reader& rows, Time now) {
-    TRY_OK(levelAllows(now, backup::NoteBackup::kSince));
+    TRY_OK(levelAllows(now, levelFor(Feature::kBackupAge)));
     const auto last = LastBackup::get(rows, {});
     if (!last) return backup::GetLastBackup::Reply{};
     return backup::GetLastBackup::Reply{last->taken, (now.wall.value - std::min(now.wall, last->taken).value) / kSecond};
@@ -128,7 +128,7 @@ void BackedUp::apply(store::Transaction& t, Time now, const Command& c, Outcome&
             LastBackup::put(t, {}, {note->taken});
         } else if (std::holds_alternative<backup::ConfirmRestore>(request)) {
             done = Ok{};
-            if (now.level >= backup::NoteBackup::kSince && Restored::has(t, {})) Confirmed::put(t, {}, {now.age});
+            if (now.has(Feature::kBackupAge) && Restored::has(t, {})) Confirmed::put(t, {}, {now.age});
             Restored::erase(t, {});
             unconfirmed_ = false;
         }

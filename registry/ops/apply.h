@@ -27,8 +27,8 @@ constexpr u64 deadAfter(bool local) { return local ? 30 * kSecond : 10 * kMinute
 u32 deadDomainsPerHour(const store::Reader& rows, const Meta& meta);
 // May a disk of this domain be declared dead? Notes the domain if so; past `most` in an hour it waits for a human.
 bool mayDie(Meta& meta, const std::string& domain, u32 most, Age now);
-// From this level on, a domain stops counting when none of its disks is dead from silence. Before that, it counts for an hour.
-inline constexpr u32 kReturnLevel = 4;
+// With Feature::kReturnedDomains, a domain stops counting when none of its disks is dead from silence. Without it, the domain
+// counts for an hour.
 void countReturned(Context& c);
 Meta metaOf(const store::Reader& rows);
 Incarnation nextIncarnation(const store::Reader& rows, Incarnation last);

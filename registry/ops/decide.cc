@@ -15,7 +15,7 @@ bool mayDie(Meta& meta, const std::string& domain, u32 most, Age now) {
 }
 
 void countReturned(Context& c) {
-    if (c.now.level < kReturnLevel) return;
+    if (!c.now.has(Feature::kReturnedDomains)) return;
     std::set<std::string> dead;
     Disks::scan(c.rows, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
         if (row.by_silence) dead.insert(domainOf(c.rows, row.disk));

@@ -18,7 +18,7 @@ Result<RegisterDisk::Reply> apply(Context& c, const RegisterDisk& op) {
         row.disk.id = op.id;
         row.uuid = op.uuid;
         const Incarnation above = nextIncarnation(c.rows, Incarnation{kMostLost - 1}); // all that it may have had
-        row.disk.incarnation = c.now.level >= kReturnLevel ? above : Incarnation{kMostLost};
+        row.disk.incarnation = c.now.has(Feature::kReturnedDomains) ? above : Incarnation{kMostLost};
     } else if (op.id.value != 0) {
         TRY(row, Disks::find(c.rows, {op.id},
                              Error(Code::NotFound, "disk " + std::to_string(op.id.value) + " is not of this cluster")));

@@ -13,9 +13,8 @@ Result<SetGroup::Reply> apply(Context& c, const SetGroup& op) {
             if (!Servers::has(c.rows, {member.server})) return Error(Code::NotFound, "a member is not registered");
     auto known = Groups::get(c.rows, {op.group.id});
     // The recovery of another group may have shut out a minority of this one, which must still be able to replace it.
-    constexpr u32 kReplacesBarredLevel = 5;
     const auto barred = [&](const raft::Member& member) { return Barred::has(c.rows, {member.store}); };
-    const bool replaces = c.now.level >= kReplacesBarredLevel && known &&
+    const bool replaces = c.now.has(Feature::kReplacesBarred) && known &&
                           2 * std::ranges::count_if(known->members, barred) < std::ssize(known->members);
     for (const auto* list : {&op.group.members, &op.group.learners})
         for (const raft::Member& member : *list)

@@ -48,7 +48,7 @@ void putUsed(Context& ctx, ReservationId id, ContentId content, const std::map<u
 } // namespace
 
 Result<> admitMore(const Reading& r) {
-    if (r.now.level >= kManyLevel) return Ok{};
+    if (r.now.has(Feature::kManyReservations)) return Ok{};
     if (Counters::get(r.rows, {}).value_or(CounterRow{}).last_reservation < kLastCounted) return Ok{};
     return Error(Code::NoSpace, "shard " + std::to_string(r.config.shard.value) +
                                     " has given all reservations that the cluster's level allows, and takes no new files: "
@@ -60,7 +60,7 @@ Result<ReserveIds::Reply> make(Context& ctx, const ReserveIds& op) {
     if (count == 0 || count > kMostIds) return Error(Code::Invalid, "a reservation is of 1..10000 ids");
     CounterRow counters = Counters::get(ctx.rows, {}).value_or(CounterRow{});
     // Before that level every replica does what release 2 does, to the last number.
-    const bool counted = ctx.now.level < kManyLevel || counters.last_reservation < kLastCounted;
+    const bool counted = !ctx.now.has(Feature::kManyReservations) || counters.last_reservation < kLastCounted;
     if ((counted && counters.last_reservation == ~u32{0}) || counters.last_id + count > InodeId::kMaxCounter)
         return Error(Code::NoSpace, "this shard has given all its ids");
     const u64 first = counters.last_id + 1;
@@ -143,7 +143,7 @@ std::vector<BlockRef> useTheRest(Context& ctx, ReservationId id, ContentId conte
         rest.push_back(b);
     }
     // From level 6 on, the content can still be committed with other blocks: a writer abandons the spans that it has moved.
-    if (ctx.now.level < CountUncommitted::kSince) putUsed(ctx, id, content, words);
+    if (!ctx.now.has(Feature::kUncommittedMoves)) putUsed(ctx, id, content, words);
     else
         for (const auto& [word, bits] : words) Used::put(ctx.rows, {id, content, word}, {bits});
     return rest;

@@ -14,9 +14,9 @@ inline constexpr u64 kReservedFor = kHour; // of age, after the last use, unless
 inline constexpr u32 kMostIds = 10'000;    // in one reservation
 inline constexpr u32 kMostKept = 4'096;    // in one KeepReservation
 
-// Reservations are counted, up to what 32 bits hold. From level 3 on (core/base/version.h) there are more: then one is called
+// Reservations are counted, up to what 32 bits hold. With Feature::kManyReservations there are more: then one is called
 // after the first id of its range.
-inline constexpr u32 kLastCounted = 0xFFFFFFFD, kManyLevel = 3;
+inline constexpr u32 kLastCounted = 0xFFFFFFFD;
 constexpr ReservationId calledAfter(u64 first_id) { return {(u64{1} << 32) + first_id}; }
 // This shard has not given it yet, as far as these rows say.
 constexpr bool isToCome(const CounterRow& counters, ReservationId id) {

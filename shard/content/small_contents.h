@@ -7,7 +7,6 @@
 namespace skua::shard::small {
 
 inline constexpr std::size_t kMostInRow = 4'096;
-inline constexpr u32 kApartLevel = 4; // earlier releases know no rows of their own
 
 template <class Row>
 bool is(const Row& row) {

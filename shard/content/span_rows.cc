@@ -39,7 +39,7 @@ void letWait(Context& ctx, ContentId content, const std::vector<BlockRef>& block
     if (blocks.empty()) return;
     constexpr std::size_t kPerRow = 128;
     const Wall since = ctx.now.wall;
-    if (ctx.now.level < kEditsLevel) bytes = 0;
+    if (!ctx.now.has(Feature::kEdits)) bytes = 0;
     else
         ReplacedTotal::put(ctx.rows, {},
                            {ReplacedTotal::get(ctx.rows, {}).value_or(ReplacedTotalRow{}).bytes + bytes, ctx.now.age});

@@ -31,7 +31,7 @@ void toPast(Context& ctx, const Dir& dir, const std::string& name, const Entry& 
     const auto fate = expiry::fateOf(ctx, dir.row.directory->resolved);
     PastEntryRow past;
     past.target = target;
-    if (ctx.now.level >= kRemoversLevel)
+    if (ctx.now.has(Feature::kRemovers))
         past.ending = {entry.edge, ctx.decided, replaced, {remover.process, remover.program.substr(0, kMaxProgramName)}};
     past.purge = fate.purge;
     past.not_before = fate.not_before;

@@ -9,7 +9,7 @@ namespace holds {
 
 void put(Context& ctx, u64 id, ClientId client) {
     const HoldKey key{id, client};
-    const bool directory = InodeId{id}.isDirectory() && ctx.now.level >= kDirectoryHoldsLevel;
+    const bool directory = InodeId{id}.isDirectory() && ctx.now.has(Feature::kDirectoryHolds);
     const Age until{ctx.now.age.value + (directory ? kDirectoryHoldFor : kHoldFor)};
     if (auto old = Holds::get(ctx.rows, key)) expiry::unfile(ctx, Due::at(old->until), ExpiryKind::kHold, id, client.value);
     Holds::put(ctx.rows, key, {until});

@@ -14,7 +14,7 @@ Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
     if (!row.directory) return Error(Code::NotDirectory, show(op.dir));
     if (row.directory->closed) return Done{}; // this transaction's: it holds the only name
     if (row.directory->entries != 0) return Code::NotEmpty;
-    if (ctx.now.level >= kDirectoryHoldsLevel && holds::heldByAnother(ctx, op.dir))
+    if (ctx.now.has(Feature::kDirectoryHolds) && holds::heldByAnother(ctx, op.dir))
         return Error(Code::NotEmpty, "a program on a mount is writing a new file in this directory");
     bool locked = false;
     Entries::scan(ctx.rows, DirPrefix{op.dir}, [&](const EntryKey&, const Entry&) { return !(locked = true); });

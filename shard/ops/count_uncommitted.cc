@@ -6,7 +6,7 @@ namespace skua::shard {
 
 template <>
 Result<CountUncommitted::Reply> read(const Reading& r, const CountUncommitted& op) {
-    if (r.now.level < CountUncommitted::kSince) return Error(Code::NotSupported, "this shard has not reached level 6 yet");
+    if (!r.now.has(Feature::kUncommittedMoves)) return Error(Code::NotSupported, "this shard has not reached level 6 yet");
     if (op.blocks.size() > contents::kMostGarbage) return Error(Code::Invalid, "at most 4096 blocks can be asked about at once");
     CountUncommitted::Reply reply;
     for (const BlockId& block : op.blocks) {

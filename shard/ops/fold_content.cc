@@ -7,7 +7,7 @@ namespace skua::shard {
 
 template <>
 Result<GetPatched::Reply> read(const Reading& r, const GetPatched& op) {
-    TRY_OK(raft::levelAllows(r.now, kEditsLevel));
+    TRY_OK(raft::levelAllows(r.now, levelFor(Feature::kEdits)));
     TRY_OK(checkIsHere(r.config, op.content));
     GetPatched::Reply reply;
     Windows::scan(r.rows, ContentPrefix{op.content}, [&](const WindowKey& key, const WindowRow& row) {

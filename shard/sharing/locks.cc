@@ -20,7 +20,7 @@ Error taken() { return Error(Code::Conflict, "another program has a lock on this
 Error leased(Code code) {
     return Error(code, "another mount is granting the locks on this file; it does so for 30 seconds at most");
 }
-bool isLease(const FileLock& lock, raft::Time now) { return lock.owner == kLockLease && now.level >= SwapLocks::kSince; }
+bool isLease(const FileLock& lock, raft::Time now) { return lock.owner == kLockLease && now.has(Feature::kLockLeases); }
 
 // While it lives.
 std::optional<LockSessionRow> sessionOf(const store::Reader& rows, raft::Time now, ClientId client) {

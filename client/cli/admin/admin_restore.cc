@@ -118,7 +118,7 @@ Task<Result<>> restore(Client& client, std::string path, Backup backup, bool jso
     CO_TRY_OK(co_await client.cluster.refresh());
     CO_TRY_OK(fits(client, backup));
     CO_TRY(const auto levels, co_await levelsOf(client));
-    u32 level = std::max(backup::kLevelNeeded, levels ? levels->newest : 0);
+    u32 level = std::max(levelFor(Feature::kRestore), levels ? levels->newest : 0);
     for (const BackedUpGroup& group : backup.end.groups) level = std::max(level, group.level);
     const u64 id = backup.head.backup;
     CO_TRY_OK(co_await raiseLevel(client, id, level));

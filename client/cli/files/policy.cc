@@ -200,11 +200,8 @@ Task<bool> shardsKnowQuotas(Client& client) {
             s++;
             continue;
         }
-        const registry::GetLevels ask;
-        const auto levels = co_await client.metadata.caller().query(kRegistryGroup, ask);
-        const auto ready = [](const registry::ServerLevel& server) { return server.format >= shard::kEditsLevel; };
-        if (!levels || client.clock.now() >= until || !(levels->listening || std::ranges::any_of(levels->servers, ready)))
-            co_return false;
+        const bool soon = co_await client.metadata.features().comesSoon(Feature::kQuotas);
+        if (!soon || client.clock.now() >= until) co_return false;
         Sleep nap(client.clock, 100 * kMillisecond);
         co_await nap;
     }

@@ -43,7 +43,7 @@ Task<> DirectoryHolds::keep(InodeId dir, std::shared_ptr<Held> held) {
             continue;
         }
         Result<> done = Error(Code::NotSupported);
-        if (metadata.spread().hasLevel(shard::kDirectoryHoldsLevel)) {
+        if (metadata.features().has(Feature::kDirectoryHolds)) {
             done = co_await metadata.hold(dir);
             sent = true;
         }

@@ -208,7 +208,7 @@ bool Stream::shouldMove(const SpanRecord& span) {
 // Below level 6, this would end the whole content, so the blocks are given back only after the commit.
 Task<> Stream::abandon(SpanRecord span) {
     if (id_.written) id_.written->spare = true;
-    if (!client_.metadata.spread().hasLevel(shard::CountUncommitted::kSince)) co_return Ok{};
+    if (!client_.metadata.features().has(Feature::kUncommittedMoves)) co_return Ok{};
     shard::AbandonBlocks request;
     request.reservation = id_.reservation();
     request.content = content_;

@@ -62,10 +62,7 @@ Task<Result<std::optional<Attributes>>> setAtShard(Vfs& vfs, InodeId inode, File
         auto set = co_await vfs.client.metadata.locks().set(inode, wanted);
         if (set.code() != Code::NotSupported) co_return set;
         if (!until) {
-            const registry::GetLevels ask;
-            const auto levels = co_await vfs.client.metadata.caller().query(kRegistryGroup, ask);
-            const auto ready = [](const registry::ServerLevel& server) { return server.format >= shard::SetLock::kSince; };
-            const bool begins = levels && (levels->listening || std::ranges::any_of(levels->servers, ready));
+            const bool begins = co_await vfs.client.metadata.features().comesSoon(Feature::kLocks);
             until = {vfs.clock.now().value + (begins ? kLevelWithin : 0)};
             log::warn("locks hold between mounts only once the cluster uses level 4; see `skua admin upgrade`");
         }

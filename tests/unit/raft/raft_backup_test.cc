@@ -45,7 +45,7 @@ protected:
         EXPECT_TRUE(wire::decode(say(backup::GetRestored{}), reply));
         return reply;
     }
-    void raiseLevel(u32 level = backup::kLevelNeeded) {
+    void raiseLevel(u32 level = levelFor(Feature::kRestore)) {
         for (auto& [_, h] : hosts) h.server->setReadyLevel(level);
         run(2 * kSecond);
     }

@@ -1,5 +1,4 @@
 // Clocks that are wrong, of one host, of most or of all: groups go on, and have the right time again once the clocks do.
-#include "raft/consensus/levels.h"
 #include "tests/unit/support/raft_hosts.h"
 
 namespace skua::raft {
@@ -35,7 +34,7 @@ protected:
         for (u32 i = 1; i <= members; i++) start(i);
         run(5 * kSecond);
     }
-    u32 members = 3, level = kEarlierWallLevel;
+    u32 members = 3, level = levelFor(Feature::kEarlierWall);
 };
 constexpr i64 kSoon = kSecond, kAhead = 20 * kMinute, kDays = 3 * kDay;
 
@@ -99,7 +98,7 @@ TEST_F(ClocksBeforeTheLevel, NoEntryHasAnEarlierTimeThanTheOneBefore) {
     ahead.clear();
     run(2 * kMinute);
     EXPECT_GT(offOf("b"), kAhead - 3 * i64{kMinute}) << "release 7b0b4ae would remember the earlier time, and we the later one";
-    for (auto& [_, h] : hosts) h.server->setReadyLevel(kEarlierWallLevel);
+    for (auto& [_, h] : hosts) h.server->setReadyLevel(levelFor(Feature::kEarlierWall));
     run(kSecond);
     EXPECT_LT(std::abs(offOf("c")), kSoon);
 }

@@ -2,7 +2,6 @@
 #include <gtest/gtest.h>
 #include <algorithm>
 #include "core/store/kv_memory.h"
-#include "raft/consensus/levels.h"
 #include "raft/host/server.h"
 #include "raft/replica/replica_rows.h"
 
@@ -75,11 +74,11 @@ protected:
         start();
     }
     void rise() {
-        server->setReadyLevel(kRaiseLevel);
+        server->setReadyLevel(levelFor(Feature::kRaisedNumbers));
         clock += kSecond;
         server->tick(now(), out);
         turn();
-        EXPECT_EQ(server->leastLevel(), kRaiseLevel);
+        EXPECT_EQ(server->leastLevel(), levelFor(Feature::kRaisedNumbers));
     }
     Moment now() { return {Monotonic{clock}, Wall{1'700'000'000 * kSecond + clock}}; }
     void host(const Format& format) { server->hostRequest(now(), ++tokens, wire::encode(HostRequest{format}), out); }

@@ -32,11 +32,11 @@ protected:
 };
 
 TEST_F(RegistryReturns, DomainsThatAreBackDoNotKeepOthersFromBeingDeclaredDead) {
-    level = kReturnLevel;
+    level = levelFor(Feature::kReturnedDomains);
     EXPECT_EQ(deadAfterOthersHaveReturned(), 2u);
 }
 TEST_F(RegistryReturns, BelowTheLevelTheyCountForAnHourAsInEarlierReleases) {
-    level = kReturnLevel - 1;
+    level = levelFor(Feature::kReturnedDomains) - 1;
     EXPECT_EQ(deadAfterOthersHaveReturned(), 0u);
 }
 
@@ -54,11 +54,11 @@ protected:
 };
 
 TEST_F(RegistryWithLimit, DeclaresAsManyDomainsDeadWithinAnHourAsItWasTold) {
-    level = kReturnLevel;
+    level = levelFor(Feature::kReturnedDomains);
     EXPECT_EQ(deadOfSix(), 5u);
 }
 TEST_F(RegistryWithLimit, BelowTheLevelAsManyAsEarlierReleasesWould) {
-    level = kReturnLevel - 1;
+    level = levelFor(Feature::kReturnedDomains) - 1;
     EXPECT_EQ(deadOfSix(), 2u);
 }
 

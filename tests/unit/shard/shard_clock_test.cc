@@ -1,5 +1,4 @@
 // What a shard does after a recovery, and after clocks that were wrong: no number is given twice, and the past stays in order.
-#include "raft/consensus/levels.h"
 #include "tests/unit/support/shard_content_world.h"
 
 namespace skua::shard {
@@ -109,7 +108,7 @@ TEST(ShardWithWrongClocks, WhileTheTimeIsNotSureGarbageIsCollectedAndNoRetention
     unsure.sure = false;
     w.shard->lead(w.kv, unsure, leader);
     EXPECT_TRUE(leader.all.empty()) << "members of release 7b0b4ae would remember the early time of such an entry";
-    unsure.level = raft::kEarlierWallLevel;
+    unsure.level = levelFor(Feature::kEarlierWall);
     unsure.age.value += kSecond;
     w.shard->lead(w.kv, unsure, leader);
     ASSERT_EQ(leader.all.size(), 1u);

@@ -1,0 +1,38 @@
+// Features: which features of core/base/features.h this client may use, by the level that the cluster has reached.
+//
+// It asks the registry in the background, at most once a second, and only while a caller wants a feature that is not known to be
+// there. It belongs to the clock's thread, and its owner awaits stopped() before destroying it.
+#pragma once
+
+#include "client/map/cluster.h"
+#include "core/async/sync.h"
+#include "core/base/features.h"
+#include "core/net/group_caller.h"
+
+namespace skua::client {
+
+class Features {
+public:
+    Features(Clock& clock, Cluster& cluster, net::GroupCaller& caller) : clock_(clock), cluster_(cluster), caller_(caller) {}
+
+    // These never wait. They return false until the answer of the registry has arrived.
+    bool has(Feature feature) { return hasLevel(levelFor(feature)); }
+    bool hasAll() { return hasLevel(kLevel); }
+    // Asks the registry whether a feature that a shard has refused is about to begin, as it does in a new cluster.
+    Task<bool> comesSoon(Feature feature);
+    Task<> stopped() { return tasks_.all(); }
+
+private:
+    bool hasLevel(u32 level);
+    Task<> askLevel(u32 wanted);
+    Task<bool> shardsHaveLevel();
+
+    Clock& clock_;
+    Cluster& cluster_;
+    net::GroupCaller& caller_;
+    u32 level_ = 0;
+    Monotonic askedAt_;
+    TaskGroup tasks_;
+};
+
+} // namespace skua::client
