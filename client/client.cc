@@ -58,13 +58,12 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
 
 Task<Result<>> Client::start(u64 limit_ns) {
     cluster.start();
-    metadata.reservations().start();
-    metadata.locks().start();
     auto arrived = co_await cluster.waitForMap(limit_ns);
     co_return arrived;
 }
 
 void Client::stop() {
+    claims.stop();
     spaceWait.stop();
     cluster.stop();
     folds.stop();

@@ -110,12 +110,7 @@ Task<Result<>> FileWriter::checkSpace() {
     const u64 more = inSpans_ - std::exchange(admitted_, inSpans_);
     if (more == 0) co_return Ok{};
     const FullSpan span(policy_);
-    for (const Monotonic since = client_.clock.now();;) {
-        const auto admitted = co_await client_.claims.admit(more, span);
-        if (admitted) break;
-        const bool again = co_await client_.spaceWait.pause(since);
-        if (!again) co_return admitted;
-    }
+    CO_TRY_OK(co_await client_.spaceWait.admit(more, span));
     if (policy_.quota_root.none()) co_return Ok{};
     CO_TRY(shard::Quota quota, co_await client_.metadata.quotas().get(policy_.quota_root));
     quota.used = {};

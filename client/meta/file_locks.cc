@@ -22,12 +22,10 @@ bool anyOf(const std::vector<FileLock>& locks, const FileLock& owner) {
 }
 } // namespace
 
-void FileLocks::start() { tasks_.spawn(keep()); }
-void FileLocks::stop() { stop_.set(); }
-Task<> FileLocks::stopped() {
-    (void)co_await tasks_.all();
-    co_return Ok{};
-}
+FileLocks::OfShard::OfShard(FileLocks& locks, ShardId shard)
+    : session(locks.clock_, locks.stop_,
+              {kTrustedFor, kRenewEvery, [this] { return files > 0 || !unanswered.empty(); },
+               [&locks, shard] { return locks.keep(shard); }}) {}
 
 const std::vector<FileLock>& FileLocks::of(InodeId inode) const {
     static const std::vector<FileLock> none;
@@ -45,6 +43,7 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
     const std::optional<Attributes> nothing;
     const bool releases = lock.type == LockType::kNone;
     const ShardId shard = inode.shard();
+    OfShard& s = at(shard);
     lock.client = caller_.client();
     for (;;) {
         const bool leasable = lock.kind == LockKind::kRange;
@@ -65,8 +64,9 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
             if (anyOf(lost(inode), lock)) co_return lostError();
             if (findConflict(of(inode), lock)) co_return Error(Code::Conflict, "another program of this mount has a lock");
             // Later it would release this one.
-            const bool rest = std::ranges::any_of(unanswered_, [&](const Release& r) { return r.request.inode == inode; });
-            if (rest) { CO_TRY_OK(co_await releaseAgain(inode)); }
+            if (std::ranges::count(s.unanswered, inode, &shard::SetLock::inode) > 0) {
+                CO_TRY_OK(co_await releaseAgain(shard, inode));
+            }
         }
         if (leasable && leaseOn(inode) != File::Lease::kNone) {
             if (leaseOn(inode) == File::Lease::kReturning) continue;
@@ -79,7 +79,7 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
         shard::SetLock request;
         request.inode = inode;
         request.lock = lock;
-        if (shards_[shard].files > 0) request.session = shards_[shard].session;
+        if (s.files > 0) request.session = s.id;
         const shard::SetLock sent = request;
         const Monotonic asked = clock_.now();
         auto reply = co_await caller_.mutate(groupOf(shard), std::move(request));
@@ -93,11 +93,10 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
         const bool perhaps = reply.code() == Code::OutcomeUnknown;
         if (reply || releases || perhaps) learn(inode, lock);
         if (!reply) co_return reply.error();
-        OfShard& s = shards_[shard];
         if (reply->session != Age{}) {
-            if (s.session != Age{} && s.session != reply->session) lose(shard, s.session);
-            s.session = reply->session;
-            s.heard = std::max(s.heard, asked);
+            if (s.id != Age{} && s.id != reply->session) lose(shard, s.id);
+            s.id = reply->session;
+            s.session.confirm(asked);
         }
         if (!releases && leasable) {
             const auto leased = co_await leaseIfOftenLocked(inode);
@@ -113,10 +112,14 @@ void FileLocks::learn(InodeId inode, const FileLock& lock) {
     const bool before = file.atShard();
     setLock(file.locks, lock);
     if (lock.session != Age{}) file.session = lock.session;
-    OfShard& s = shards_[inode.shard()];
-    if (!before && file.atShard()) s.files++;
-    if (before && !file.atShard()) s.files--;
-    if (file.empty()) files_.erase(inode);
+    recount(inode, before);
+}
+
+void FileLocks::recount(InodeId inode, bool was_at_shard) {
+    OfShard& s = at(inode.shard());
+    s.files = s.files - was_at_shard + files_[inode].atShard();
+    if (files_[inode].empty()) files_.erase(inode);
+    s.session.keep(tasks_);
 }
 
 Task<Result<std::optional<FileLock>>> FileLocks::holder(InodeId inode, FileLock wanted) {
@@ -172,7 +175,7 @@ void FileLocks::forget(InodeId inode) {
         file->second = {{}, {}, file->second.session, {}, File::Lease::kReturning};
         return leaseChanged_.pulse();
     }
-    if (!file->second.locks.empty()) shards_[inode.shard()].files--;
+    if (!file->second.locks.empty()) at(inode.shard()).files--;
     files_.erase(file);
 }
 
@@ -186,10 +189,10 @@ void FileLocks::lose(ShardId shard, Age session) {
         for (const FileLock& l : file.locks) setLock(file.lost, l);
         file.locks.clear();
         file.lost_session = session == Age{} ? kUnknown : session;
-        if (!file.atShard()) shards_[shard].files--;
+        if (!file.atShard()) at(shard).files--;
         all.push_back(inode);
     }
-    if (shards_[shard].session == session) shards_[shard].session = {};
+    if (at(shard).id == session) at(shard).id = {};
     if (all.empty()) return;
     log::warn("locks were lost, because a shard did not hear from this client for 30 s shard={} files={}", shard.value,
               all.size());
@@ -198,17 +201,15 @@ void FileLocks::lose(ShardId shard, Age session) {
 
 Task<Result<>> FileLocks::renew(ShardId shard) {
     const Monotonic asked = clock_.now();
-    const Age session = shards_[shard].session;
-    shard::KeepLocks request;
-    request.session = session;
+    OfShard& s = at(shard);
+    const shard::KeepLocks request{s.id};
     auto kept = co_await caller_.mutate(groupOf(shard), request);
     if (kept.code() == Code::LockLost) {
-        lose(shard, session);
+        lose(shard, request.session);
         co_return Ok{};
     }
     if (!kept) co_return kept.error();
-    OfShard& s = shards_[shard];
-    if (s.session == session) s.heard = std::max(s.heard, asked);
+    if (s.id == request.session) s.session.confirm(asked);
     co_return Ok{};
 }
 
@@ -216,7 +217,7 @@ bool FileLocks::hold(InodeId inode) const {
     const auto file = files_.find(inode);
     if (file == files_.end() || !file->second.atShard()) return false;
     const OfShard& s = shards_.at(inode.shard());
-    return file->second.session == s.session && clock_.now().value < s.heard.value + kTrustedFor;
+    return file->second.session == s.id && s.session.valid();
 }
 
 Task<Result<>> FileLocks::sure(InodeId inode) {
@@ -234,11 +235,9 @@ FileLocks::File::Lease FileLocks::leaseOn(InodeId inode) const {
 
 void FileLocks::setLease(InodeId inode, File::Lease lease) {
     File& file = files_[inode];
-    u64& locked_files = shards_[inode.shard()].files;
-    locked_files -= file.atShard();
+    const bool before = file.atShard();
     file.lease = lease;
-    locked_files += file.atShard();
-    if (file.empty()) files_.erase(inode);
+    recount(inode, before);
     leaseChanged_.pulse();
 }
 
@@ -298,45 +297,38 @@ Task<Result<>> FileLocks::waitForReturn(InodeId inode) {
 
 // --- renewing and releasing --------------------------------------------------------------------------------
 
-Task<> FileLocks::keep() {
-    for (bool stopping = false; !stopping;) {
-        auto next = stop_.wait(clock_, kRenewEvery);
-        stopping = co_await next;
-        if (stopping) break;
-        std::vector<ShardId> due;
-        for (auto& [shard, s] : shards_)
-            if (s.files > 0 && !std::exchange(s.renewing, true)) due.push_back(shard);
-        for (const ShardId shard : due) tasks_.spawn(keepOne(shard));
-        if (!unanswered_.empty() && releasing_.free() > 0) tasks_.spawn(releaseAll());
-    }
+Task<> FileLocks::keep(ShardId shard) {
+    if (at(shard).releasing.free() > 0) tasks_.spawn(releaseAll(shard));
+    if (at(shard).files > 0) (void)co_await renew(shard);
     co_return Ok{};
 }
 
-Task<> FileLocks::keepOne(ShardId shard) {
-    (void)co_await renew(shard);
-    shards_[shard].renewing = false;
-    co_return Ok{};
+void FileLocks::releaseLater(const shard::SetLock& request) {
+    OfShard& s = at(request.inode.shard());
+    s.unanswered.push_back(request);
+    s.session.keep(tasks_);
 }
 
-Task<> FileLocks::releaseAll() {
+Task<> FileLocks::releaseAll(ShardId shard) {
     const InodeId all;
-    (void)co_await releaseAgain(all);
+    (void)co_await releaseAgain(shard, all);
     co_return Ok{};
 }
 
-Task<Result<>> FileLocks::releaseAgain(InodeId inode) {
-    auto turn = releasing_.acquire();
+Task<Result<>> FileLocks::releaseAgain(ShardId shard, InodeId inode) {
+    OfShard& s = at(shard);
+    auto turn = s.releasing.acquire();
     co_await turn;
-    std::vector<Release> due;
-    std::ranges::copy_if(unanswered_, std::back_inserter(due),
-                         [&](const Release& r) { return inode.none() || r.request.inode == inode; });
     Result<> answered = Ok{};
-    for (const Release& one : due) {
-        auto reply = co_await caller_.mutate(groupOf(one.request.inode.shard()), one.request);
+    auto next = s.unanswered.begin();
+    for (std::size_t left = s.unanswered.size(); left > 0; left--) { // Releases that are added meanwhile wait for the next call.
+        const auto one = next++;
+        if (!inode.none() && one->inode != inode) continue;
+        auto reply = co_await caller_.mutate(groupOf(shard), *one);
         if (!reply && reply.code() != Code::LockLost && reply.code() != Code::NotFound) answered = reply.error();
-        else std::erase_if(unanswered_, [&](const Release& r) { return r.number == one.number; });
+        else s.unanswered.erase(one);
     }
-    releasing_.release();
+    s.releasing.release();
     co_return answered;
 }
 

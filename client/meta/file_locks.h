@@ -15,10 +15,11 @@
 #pragma once
 
 #include <functional>
+#include <list>
 #include <map>
 #include <optional>
 #include <vector>
-#include "core/async/sync.h"
+#include "client/meta/session.h"
 #include "core/data/file_locks.h"
 #include "core/net/group_caller.h"
 #include "shard/messages.h"
@@ -28,9 +29,8 @@ namespace skua::client {
 class FileLocks {
 public:
     FileLocks(Clock& clock, net::GroupCaller& caller) : clock_(clock), caller_(caller) {}
-    void start(); // the task that renews
-    void stop();
-    Task<> stopped();
+    void stop() { stop_.set(); }
+    Task<> stopped() { return tasks_.all(); }
     // Told of the files on which locks were lost.
     void setTold(std::function<void(const std::vector<InodeId>&)> told) { told_ = std::move(told); }
 
@@ -72,25 +72,24 @@ private:
         bool empty() const { return !atShard() && lost.empty() && lost_session == Age{}; }
     };
     struct OfShard {
-        Age session;
-        Monotonic heard; // when the renewal was sent that was answered last
-        u64 files = 0;   // that are locked
-        bool renewing = false;
+        OfShard(FileLocks& locks, ShardId shard);
+        Session session;
+        Age id;                               // of the session, as the shard names it
+        u64 files = 0;                        // that are locked
+        std::list<shard::SetLock> unanswered; // releases; only the holder of `releasing` removes any
+        Semaphore releasing{1};
     };
+    OfShard& at(ShardId shard) { return shards_.try_emplace(shard, *this, shard).first->second; }
+    void recount(InodeId inode, bool was_at_shard); // after each change of a file's locks or lease
     File::Lease leaseOn(InodeId inode) const;
     void setLease(InodeId inode, File::Lease lease);
     Task<std::optional<Attributes>> leaseIfOftenLocked(InodeId inode);
     Task<> returnLease(InodeId inode);
     Task<Result<>> waitForReturn(InodeId inode);
-    Task<> keep();
-    Task<> keepOne(ShardId shard);
-    struct Release {
-        u64 number = 0;
-        shard::SetLock request;
-    };
-    void releaseLater(const shard::SetLock& request) { unanswered_.push_back({++releases_, request}); }
-    Task<Result<>> releaseAgain(InodeId inode); // none: of all files
-    Task<> releaseAll();
+    Task<> keep(ShardId shard);
+    void releaseLater(const shard::SetLock& request);
+    Task<Result<>> releaseAgain(ShardId shard, InodeId inode); // none: of all files
+    Task<> releaseAll(ShardId shard);
     Task<Result<>> renew(ShardId shard);
     void lose(ShardId shard, Age session);
     void learn(InodeId inode, const FileLock& lock);
@@ -101,9 +100,6 @@ private:
     std::function<Task<>(InodeId)> leaseEnds_;
     std::map<InodeId, File> files_;
     std::map<ShardId, OfShard> shards_;
-    std::vector<Release> unanswered_;
-    Semaphore releasing_{1};
-    u64 releases_ = 0;
     std::map<InodeId, i64> lockedLately_; // how often, since countedFrom_; below zero after a lease was refused
     Monotonic countedFrom_;
     Event stop_, leaseChanged_;

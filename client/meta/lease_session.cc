@@ -21,9 +21,15 @@ LeaseSession::LeaseSession(Clock& clock, net::GroupCaller& caller, Watches& watc
       shard_(first_dir.shard()),
       token_(first_dir.value),
       lost_(std::move(lost)),
-      heard_(clock.now()),
-      used_(heard_),
-      watched_(heard_) {}
+      used_(clock.now()),
+      watched_(used_),
+      session_(clock, work_,
+               {.trusted_ns = kLeasesTrusted,
+                .needed = [this] { return !closing_ || !queue_.empty(); },
+                .renew = [this] { return takeTurn(); },
+                .due = [this] { return nextTurn(); }}) {
+    session_.confirm(used_);
+}
 
 void LeaseSession::close() {
     closing_ = true;
@@ -33,13 +39,13 @@ void LeaseSession::close() {
 }
 
 void LeaseSession::abandon() {
-    abandoned_ = true;
+    work_.set();
     close();
     progress_.pulse();
 }
 
 LeasedTree* LeaseSession::tree() {
-    if (clock_.now().value >= heard_.value + kLeasesTrusted || tree_.size() >= kMostLeasedNames) close();
+    if (!session_.valid() || tree_.size() >= kMostLeasedNames) close();
     return closing_ ? nullptr : &tree_;
 }
 
@@ -54,7 +60,7 @@ void LeaseSession::answered(InodeId dir, const Result<shard::MakeDirHere::Reply>
     work_.pulse();
     const bool wanted = expected_.erase(dir) > 0;
     if (reply && reply->leased) {
-        heard_ = std::max(heard_, asked);
+        session_.confirm(asked);
         if (wanted) tree_.lease(reply->attributes);
         // Inodes would get their ctime from this clock, and backups rely on that time.
         const u64 ours = clock_.wall().value, theirs = reply->attributes.birth.value;
@@ -91,7 +97,7 @@ Task<Result<>> LeaseSession::settle() {
     work_.pulse();
     while (committed_ < goal) {
         if (failed_.code != Code::Ok) co_return failed_;
-        if (timeouts_ != timeouts || abandoned_) co_return Error(Code::OutcomeUnknown, "the shard does not answer");
+        if (timeouts_ != timeouts || session_.stopped()) co_return Error(Code::OutcomeUnknown, "the shard does not answer");
         auto waiting = progress_.wait();
         (void)co_await waiting;
     }
@@ -111,22 +117,12 @@ Monotonic LeaseSession::nextTurn() const {
 }
 
 Task<> LeaseSession::run() {
-    while (!abandoned_ && !(closing_ && queue_.empty())) {
-        const Monotonic now = clock_.now(), turn = nextTurn();
-        if (now < turn) {
-            auto waiting = work_.wait(clock_, turn.value - now.value);
-            (void)co_await waiting;
-        } else if (queue_.empty()) {
-            close();
-        } else {
-            co_await sendBatch();
-        }
-    }
-    while (making_ > 0 && !abandoned_) { // such a request could begin the session after its end
+    co_await session_.run();
+    while (making_ > 0 && !session_.stopped()) { // such a request could begin the session after its end
         auto waiting = work_.wait();
         (void)co_await waiting;
     }
-    if (abandoned_) co_return Ok{};
+    if (session_.stopped()) co_return Ok{};
     const shard::EndLeases end{token_};
     (void)co_await caller_.mutate(groupOf(shard_), end); // otherwise the session expires
     watches_.tell(shard_, {}, true);                     // the shard does not know what was looked at in the tree
@@ -146,13 +142,18 @@ shard::CommitBatch LeaseSession::nextBatch() const {
     return batch;
 }
 
-Task<> LeaseSession::sendBatch() {
+// Sends the next batch until the shard answers. If the turn comes with nothing to send, the session has been idle.
+Task<> LeaseSession::takeTurn() {
+    if (queue_.empty()) {
+        close();
+        co_return Ok{};
+    }
     const shard::CommitBatch batch = nextBatch();
     const Monotonic asked = clock_.now();
     for (bool maybe_applied = false;;) {
         const auto reply = co_await caller_.mutate(groupOf(shard_), batch);
         if (reply) break;
-        if (abandoned_) co_return Ok{};
+        if (session_.stopped()) co_return Ok{};
         if (reply.code() != Code::OutcomeUnknown && reply.code() != Code::Unavailable) {
             fail(reply.error(), maybe_applied);
             co_return Ok{};
@@ -166,7 +167,7 @@ Task<> LeaseSession::sendBatch() {
     batches_++;
     if (watches_.alive(shard_)) watched_ = asked;
     if (asked.value > watched_.value + kLeasesIdle) close(); // recalls cannot reach this client
-    heard_ = std::max(heard_, asked);
+    session_.confirm(asked);
     for (const shard::Decision& decision : batch.decisions) {
         bytes_ -= wire::wholeSizeOf(decision);
         queue_.pop_front();

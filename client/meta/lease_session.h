@@ -12,6 +12,7 @@
 #include <functional>
 #include <set>
 #include "client/meta/leased_tree.h"
+#include "client/meta/session.h"
 #include "client/meta/watches.h"
 
 namespace skua::client {
@@ -54,7 +55,7 @@ private:
     };
     Monotonic nextTurn() const;
     shard::CommitBatch nextBatch() const;
-    Task<> sendBatch();
+    Task<> takeTurn();
     void fail(Error why, bool maybe_applied);
 
     Clock& clock_;
@@ -71,10 +72,11 @@ private:
     u64 committed_ = 0, wanted_ = 0; // decisions; somebody waits for the first `wanted_`
     u64 batches_ = 0, timeouts_ = 0;
     u64 making_ = 0; // directories that were expected, and not answered yet
-    Monotonic heard_, used_, watched_;
-    bool closing_ = false, abandoned_ = false, refused_ = false;
+    Monotonic used_, watched_;
+    bool closing_ = false, refused_ = false;
     Error failed_;
     Event work_, progress_;
+    Session session_; // Its renewals are the batches.
 };
 
 } // namespace skua::client

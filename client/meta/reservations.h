@@ -13,7 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include "core/async/sync.h"
+#include "client/meta/session.h"
 #include "core/net/group_caller.h"
 #include "shard/messages.h"
 
@@ -49,12 +49,12 @@ struct NewId {
 
 class Reservations {
 public:
-    Reservations(Clock& clock, net::GroupCaller& caller);
-    // Before start(): how long a reservation lives after its last use, and with it what a client wrote that has died.
+    Reservations(Clock& clock, net::GroupCaller& caller) : clock_(clock), caller_(caller) {}
+    // Before the first id is taken: how long a reservation lives after its last use, and with it what a client wrote that has
+    // died.
     void setLife(u64 seconds);
-    void start(); // the task that extends
     void stop();
-    Task<> stopped();
+    Task<> stopped() { return tasks_.all(); }
 
     Task<Result<NewId>> take(ShardId shard);
     // None: ask take(). Starts to fetch more when half are gone.
@@ -68,22 +68,25 @@ public:
 
 private:
     struct OfShard {
+        OfShard(Reservations& owner, ShardId shard);
+        Session session;
         std::shared_ptr<Reservation> current, next;
-        bool asking = false, keeping = false;
+        std::map<ReservationId, std::weak_ptr<Reservation>> all;
+        bool asking = false;
         Error last;
     };
+    OfShard& at(ShardId shard) { return shards_.try_emplace(shard, *this, shard).first->second; }
+    // A reservation that nobody has used for two thirds of its life is not trusted, because it lapses soon.
+    bool fresh(const Reservation& r) const { return clock_.now().value - r.kept.value <= life_ / 3 * 2; }
     Task<> fetch(ShardId shard);
-    Task<> keep();
-    Task<> keepOne(ShardId shard, std::vector<std::shared_ptr<Reservation>> all);
+    Task<> keep(ShardId shard);
 
     Clock& clock_;
     net::GroupCaller& caller_;
-    u32 seconds_ = 0; // 0: an hour
-    u64 keepEvery_, idle_;
-    std::map<u16, OfShard> shards_;
-    std::map<std::pair<u16, u64>, std::weak_ptr<Reservation>> all_;
+    u32 seconds_ = 0; // to ask for; 0: an hour
+    u64 life_ = kHour;
+    std::map<ShardId, OfShard> shards_;
     Event fetched_, stop_;
-    bool stopping_ = false;
     TaskGroup tasks_;
 };
 

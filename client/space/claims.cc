@@ -7,10 +7,15 @@
 namespace skua::client {
 
 namespace {
-constexpr u64 kAskForClaims = kSecond, kWaitForClaims = 200 * kMillisecond;
+constexpr u64 kTellChangesEvery = kSecond, kAskForClaims = kSecond, kWaitForClaims = 200 * kMillisecond;
 constexpr u64 kReportedWithin = 4 * kSecond; // from a write until the free space that a client sees shows it
 constexpr u64 kWritesTogether = 250 * kMillisecond;
 } // namespace
+
+Claims::Claims(Client& client)
+    : client_(client),
+      session_(client.clock, stop_,
+               {shard::kClaimLives / 3, kTellChangesEvery, [this] { return active(); }, [this] { return renew(); }}) {}
 
 FullSpan Claims::common() const { return FullSpan(client_.cluster.defaultPolicy()); }
 
@@ -27,7 +32,7 @@ void Claims::release(u64 bytes, const FullSpan& span) {
     if (claim != own_.end() && (claim->bytes -= bytes) == 0) own_.erase(claim);
 }
 
-Task<> Claims::refresh() {
+Task<Result<>> Claims::refresh() {
     const shard::GetClaims ask{client_.options.client};
     const auto reply = co_await client_.metadata.caller().query(groupOf(kRoot.shard()), ask);
     if (reply) others_ = reply->bytes;
@@ -35,20 +40,11 @@ Task<> Claims::refresh() {
     co_return Ok{};
 }
 
-Task<> Claims::askOthers() {
-    co_await refresh();
-    asking_ = false;
-    heard_.pulse();
-    co_return Ok{};
-}
-
 // Writers do not depend on the shard that keeps the claims.
 Task<> Claims::freshenOthers() {
-    if (client_.clock.now() < askAgain_ || std::exchange(asking_, true)) co_return Ok{};
-    client_.services.background().spawn(askOthers());
-    if (!asking_) co_return Ok{};
-    auto waiting = heard_.wait(client_.clock, kWaitForClaims);
-    (void)co_await waiting;
+    if (client_.clock.now() < askAgain_ || othersAsked_.underWay()) co_return Ok{};
+    auto answer = othersAsked_.ask(client_.clock, client_.services.background(), kWaitForClaims, refresh());
+    (void)co_await std::move(answer);
     co_return Ok{};
 }
 
@@ -118,7 +114,7 @@ Task<Result<>> Claims::tell(u64 bytes, u64 free) {
     const auto reply = co_await client_.metadata.caller().mutate(groupOf(kRoot.shard()), request);
     if (!reply && reply.code() != Code::NotSupported) co_return reply.error();
     told_ = bytes;
-    renewAt_ = {client_.clock.now().value + shard::kClaimLives / 3};
+    session_.confirm(client_.clock.now()); // This only times the next renewal, so it may count from the answer.
     co_return Ok{};
 }
 
@@ -136,6 +132,7 @@ Task<Result<>> Claims::claim(u64 bytes, FullSpan span) {
         const auto claim = std::ranges::find(own_, span, &Amount::span);
         if (claim == own_.end()) own_.push_back({span, bytes});
         else claim->bytes += bytes;
+        session_.keep(client_.services.background());
     }
     telling_.release();
     co_return granted;
@@ -145,7 +142,7 @@ Task<> Claims::renew() {
     auto turn = telling_.acquire();
     co_await turn;
     const u64 all = own(common());
-    if (all != told_ || client_.clock.now() >= renewAt_) (void)co_await tell(all, ~0ull);
+    if (all != told_ || !session_.valid()) (void)co_await tell(all, ~0ull);
     telling_.release();
     co_return Ok{};
 }

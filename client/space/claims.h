@@ -7,8 +7,9 @@
 #pragma once
 
 #include <deque>
+#include "client/meta/session.h"
+#include "client/space/shared_question.h"
 #include "client/space/space.h"
-#include "core/async/sync.h"
 #include "core/base/result.h"
 
 namespace skua::client {
@@ -17,11 +18,12 @@ class Client;
 
 class Claims {
 public:
-    explicit Claims(Client& client) : client_(client) {}
+    explicit Claims(Client& client);
+    void stop() { stop_.set(); } // Nothing is renewed afterwards.
 
     Task<Result<>> claim(u64 bytes, FullSpan span); // NoSpace: they are not there
     void release(u64 bytes, const FullSpan& span);  // with the scheme of the claim
-    Task<> renew();                                 // call it every few seconds while active()
+    Task<> renew(); // Tells the shard the total, if that has changed or is due. The session calls this every second.
     bool active() const { return !own_.empty() || told_ > 0; }
 
     // Before bytes are written that no claim covers. NoSpace: they would take claimed space.
@@ -29,7 +31,7 @@ public:
     Task<bool> takeSpare(u64 bytes, FullSpan span); // the same for bytes that need not be written; it does not wait for the disks
     void wrote(u64 bytes, const FullSpan& span);    // that a claim covered
 
-    Task<> refresh();                      // asks what other clients have claimed
+    Task<Result<>> refresh();              // asks what other clients have claimed
     u64 total(const FullSpan& span) const; // of all clients, as last heard
 
 private:
@@ -37,7 +39,6 @@ private:
         FullSpan span;
         u64 bytes = 0;
     };
-    Task<> askOthers();
     Task<> freshenOthers();
     Task<Result<>> waitForRoom(u64 bytes, FullSpan span);
     Task<Result<>> tell(u64 bytes, u64 free);
@@ -52,11 +53,12 @@ private:
     u64 told_ = 0, others_ = 0;  // in the map's scheme, as is written_
     std::optional<Amount> free_; // on the disks
     u64 freeEdition_ = 0;        // of the cluster's hints, when free_ was computed
-    Monotonic askAgain_, renewAt_;
-    bool asking_ = false;
-    Event heard_;
+    Monotonic askAgain_;
+    SharedQuestion othersAsked_;
     Semaphore telling_{1};
     std::deque<std::pair<Monotonic, u64>> written_;
+    Event stop_;
+    Session session_;
 };
 
 } // namespace skua::client

@@ -77,7 +77,7 @@ FsSpace knownSpace(Client& client, const FullSpan& span) {
 Task<Result<FsSpace>> askSpace(Client& client, std::optional<FullSpan> span) {
     (void)co_await client.cluster.refresh();
     CO_TRY(auto usage, co_await client.metadata.usage());
-    co_await client.claims.refresh();
+    (void)co_await client.claims.refresh();
     FsSpace s = knownSpace(client, span.value_or(FullSpan(client.cluster.defaultPolicy())));
     s.inodes = usage.inodes;
     s.files = usage.files;

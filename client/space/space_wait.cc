@@ -1,9 +1,7 @@
 #include "client/space/space_wait.h"
 
 #include <fmt/format.h>
-#include <utility>
 #include "client/client.h"
-#include "client/space/space.h"
 #include "core/base/log.h"
 
 namespace skua::client {
@@ -41,39 +39,22 @@ bool SpacePatience::worthWaiting(Monotonic since, Monotonic now) {
     return false;
 }
 
-Task<> SpaceWait::askShards() {
+Task<Result<>> SpaceWait::askShards() {
     const WaitingSpace waiting = co_await askWaitingSpace(client_);
     const auto usage = co_await client_.metadata.usage();
     const Monotonic now = client_.clock.now();
     askAgain_ = {now.value + kOutlookLasts};
-    if (usage) {
-        SpaceOutlook outlook;
-        // A single moved block can occupy space that fallocate() has promised.
-        const bool reserved = client_.claims.active() || (reservedDataWaits && reservedDataWaits());
-        const u64 replaced = reserved || waiting.replaced_bytes >= kReplacedWorthFreeing ? waiting.replaced_bytes : 0;
-        // Below level 5, shards name no time, and free nothing early.
-        outlook.bytes = replaced + (waiting.past_in_ns ? usage->past_bytes : 0);
-        outlook.garbage_blocks = usage->garbage_blocks;
-        outlook.soon =
-            (waiting.past_in_ns && *waiting.past_in_ns <= kMinute) || (replaced > 0 && waiting.replaced_for_ns <= kMinute);
-        outlook.disks_up = spaceOnDisks(client_.cluster, FullSpan(client_.cluster.defaultPolicy())).disks_up;
-        patience_.hear(now, outlook);
-    }
-    asking_ = false;
-    heard_.pulse();
-    co_return Ok{};
-}
-
-// It waits long enough for a change of leader. A shard that stays away delays writers only once.
-Task<> SpaceWait::updateOutlook() {
-    const Monotonic now = client_.clock.now();
-    if (now >= askAgain_ && !std::exchange(asking_, true)) {
-        answerDue_ = {now.value + kOutlookWithin};
-        client_.services.background().spawn(askShards());
-    }
-    if (!asking_ || now >= answerDue_) co_return Ok{};
-    auto answer = heard_.wait(client_.clock, answerDue_.value - now.value);
-    (void)co_await answer;
+    CO_TRY_OK(usage);
+    SpaceOutlook outlook;
+    // A single moved block can occupy space that fallocate() has promised.
+    const bool reserved = client_.claims.active() || (reservedDataWaits && reservedDataWaits());
+    const u64 replaced = reserved || waiting.replaced_bytes >= kReplacedWorthFreeing ? waiting.replaced_bytes : 0;
+    // Below level 5, shards name no time, and free nothing early.
+    outlook.bytes = replaced + (waiting.past_in_ns ? usage->past_bytes : 0);
+    outlook.garbage_blocks = usage->garbage_blocks;
+    outlook.soon = (waiting.past_in_ns && *waiting.past_in_ns <= kMinute) || (replaced > 0 && waiting.replaced_for_ns <= kMinute);
+    outlook.disks_up = spaceOnDisks(client_.cluster, FullSpan(client_.cluster.defaultPolicy())).disks_up;
+    patience_.hear(now, outlook);
     co_return Ok{};
 }
 
@@ -90,11 +71,24 @@ Task<> SpaceWait::rest() {
     co_return Ok{};
 }
 
+Task<Result<>> SpaceWait::admit(u64 bytes, FullSpan span) {
+    for (const Monotonic since = client_.clock.now();;) {
+        const auto admitted = co_await client_.claims.admit(bytes, span);
+        if (admitted) co_return admitted;
+        const bool again = co_await pause(since);
+        if (!again) co_return admitted;
+    }
+}
+
 Task<bool> SpaceWait::pause(Monotonic since) {
     if (stopped_) co_return false;
     // An outlook from before this shortage may lack the replaced blocks that have taken the reserved space.
     if (askAgain_.value < since.value + kOutlookLasts && reservedDataWaits && reservedDataWaits()) askAgain_ = {};
-    co_await updateOutlook();
+    // It waits long enough for a change of leader. A shard that stays away delays writers only once.
+    if (client_.clock.now() >= askAgain_ || outlookAsked_.underWay()) {
+        auto answer = outlookAsked_.ask(client_.clock, client_.services.background(), kOutlookWithin, askShards());
+        (void)co_await std::move(answer);
+    }
     if (!patience_.worthWaiting(since, client_.clock.now())) co_return false;
     co_await rest();
     co_return true;

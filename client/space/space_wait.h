@@ -7,12 +7,11 @@
 #include <algorithm>
 #include <functional>
 #include <string>
-#include "core/async/sync.h"
+#include "client/space/shared_question.h"
+#include "client/space/space.h"
 #include "core/data/rows.h"
 
 namespace skua::client {
-
-class Client;
 
 // What the shards report.
 struct SpaceOutlook {
@@ -48,6 +47,8 @@ class SpaceWait {
 public:
     SpaceWait(Client& client, u64 limit_ns) : client_(client), patience_(limit_ns) {}
 
+    // Claims::admit() for a writer that waits while space is being freed.
+    Task<Result<>> admit(u64 bytes, FullSpan span);
     // Returns false if the writer should report NoSpace. Otherwise it has paused, and the writer should look for room again.
     Task<bool> pause(Monotonic since);
     // The same for a span that lacks only a parity block. It waits only if this client knows that space is being freed.
@@ -62,15 +63,14 @@ public:
     std::function<bool()> reservedDataWaits;      // data in space from fallocate() is not committed yet; may be null
 
 private:
-    Task<> askShards();
-    Task<> updateOutlook();
+    Task<Result<>> askShards();
     Task<> rest();
 
     Client& client_;
     SpacePatience patience_;
-    Monotonic askAgain_, answerDue_, explainAgain_;
-    Event heard_;
-    bool asking_ = false, stopped_ = false;
+    Monotonic askAgain_, explainAgain_;
+    SharedQuestion outlookAsked_;
+    bool stopped_ = false;
 };
 
 } // namespace skua::client

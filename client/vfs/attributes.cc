@@ -41,8 +41,6 @@ u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
     return client::withoutPrivileges(mode, member);
 }
 
-Task<Result<>> refreshRoot(Vfs& vfs) { return vfs.attributes.refreshNow(vfs.nodes.of(1)); }
-
 shard::SetAttr requestOf(Vfs& vfs, const AttributeChange& change, const Node& node, const Caller& caller) {
     shard::SetAttr set;
     set.inode = node.id;
@@ -143,12 +141,9 @@ struct stat AttributeCache::statOf(const Node& node) {
 Task<Result<>> AttributeCache::refresh(NodePtr node) {
     if (node->pending() || node->dropped() || fresh(*node) > 0) co_return Ok{};
     // df and umount look at the mount point, too. What was never heard of is waited for.
-    if (node->ino == 1 && node->attributes.ctime.value != 0) {
-        auto heard = co_await heardSoon(vfs_, rootAsked_, refreshRoot);
-        co_return heard;
-    }
-    auto done = co_await refreshNow(node);
-    co_return done;
+    Task<Result<>> answer = refreshNow(node);
+    if (node->ino == 1 && node->attributes.ctime.value != 0) answer = vfs_.askBriefly(rootAsked_, std::move(answer));
+    co_return co_await std::move(answer);
 }
 
 Task<Result<>> AttributeCache::refreshNow(NodePtr node) {

@@ -5,7 +5,7 @@
 #pragma once
 
 #include <sys/stat.h>
-#include "client/vfs/free_space.h"
+#include "client/space/shared_question.h"
 #include "client/vfs/front.h"
 
 namespace skua::vfs {
@@ -46,7 +46,7 @@ private:
     void doubt(Node& node, bool has_no_xattrs);
 
     Vfs& vfs_;
-    AskedPtr rootAsked_;
+    client::SharedQuestion rootAsked_;
     std::map<ShardId, u64> lastNotice_;
 };
 

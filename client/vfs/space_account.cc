@@ -8,8 +8,7 @@
 namespace skua::vfs {
 
 namespace {
-constexpr u64 kRenewClaimEvery = kSecond;
-constexpr u64 kRenewalsPerLook = 10; // for files that other clients have removed
+constexpr u64 kLookForRemovedEvery = 10 * kSecond, kBlock = 4096;
 
 Task<Result<client::Ranges>> holesIn(Content& content, u64 from, u64 to) {
     client::Ranges holes;
@@ -65,6 +64,24 @@ u64 growthOf(const Node& node, u64 more, u64 size) {
     const u64 before = node.attributes.stored, kept = content->noBase() ? 0 : before;
     const u64 after = std::min(std::max(size, content->size()), kept + content->overlay().bytes() + more);
     return after - std::min(after, before);
+}
+
+SpaceAccount::SpaceAccount(Vfs& vfs, Event& stop) : vfs_(vfs), stop_(stop) {
+    vfs.client.spaceWait.unwanted = [&vfs](ContentId content) { return vfs.commits.unwanted(content); };
+    vfs.client.spaceWait.reservedDataWaits = [&vfs] { return vfs.commits.anyInReservedSpace(); };
+}
+
+SpaceAccount::~SpaceAccount() {
+    vfs_.client.spaceWait.unwanted = {};
+    vfs_.client.spaceWait.reservedDataWaits = {};
+}
+
+void SpaceAccount::close() {
+    client::Claims& claims = vfs_.client.claims;
+    vfs_.client.spaceWait.stop();
+    claims.stop();
+    while (!promises_.empty()) release(*NodePtr(promises_.begin()->second.node), 0);
+    if (claims.active()) vfs_.start(claims.renew());
 }
 
 InodeId SpaceAccount::quotaOf(const Node& node) const { return vfs_.client.metadata.lastPolicyOf(node.dir).quota_root; }
@@ -129,7 +146,7 @@ Task<Result<>> SpaceAccount::reserve(NodePtr node, u64 from, u64 to, bool zeroed
     Promise& promise = promises_.try_emplace(node->ino, Promise{node, quotaOf(*node), span, {}}).first->second;
     for (const auto& range : holes) promise.holes.add(range.first, range.second);
     promisedByQuota_[promise.quota] += holes.bytes();
-    if (!std::exchange(keeping_, true)) vfs_.start(keepPromises());
+    if (!std::exchange(looking_, true)) vfs_.start(releaseRemovedByOthers());
     co_return Ok{};
 }
 
@@ -149,31 +166,22 @@ void SpaceAccount::releaseIfRemoved(const Node& node) {
 }
 
 Task<> SpaceAccount::releaseRemovedByOthers() {
-    std::vector<NodePtr> nodes;
-    std::vector<InodeId> inodes;
-    for (const auto& [_, promise] : promises_) {
-        if (promise.node->pending() || promise.node->handles > 0) continue;
-        nodes.push_back(promise.node);
-        inodes.push_back(promise.node->id);
+    while (!promises_.empty()) {
+        auto waiting = stop_.wait(vfs_.clock, kLookForRemovedEvery);
+        const bool stopped = co_await waiting;
+        if (stopped) break;
+        std::vector<NodePtr> nodes;
+        std::vector<InodeId> inodes;
+        for (const auto& [_, promise] : promises_) {
+            if (promise.node->pending() || promise.node->handles > 0) continue;
+            nodes.push_back(promise.node);
+            inodes.push_back(promise.node->id);
+        }
+        const auto now = co_await vfs_.client.metadata.getAttrs(std::move(inodes));
+        for (std::size_t i = 0; now && i < nodes.size(); i++)
+            if (!(*now)[i] || (*now)[i]->nlink == 0) release(*nodes[i], 0);
     }
-    const auto now = co_await vfs_.client.metadata.getAttrs(std::move(inodes));
-    for (std::size_t i = 0; now && i < nodes.size(); i++)
-        if (!(*now)[i] || (*now)[i]->nlink == 0) release(*nodes[i], 0);
-    co_return Ok{};
-}
-
-Task<> SpaceAccount::keepPromises() {
-    client::Claims& claims = vfs_.client.claims;
-    TaskGroup look; // a shard that is away must not hold up the renewals
-    for (u64 round = 1; claims.active() && !stop_.isSet(); round++) {
-        auto waiting = stop_.wait(vfs_.clock, kRenewClaimEvery);
-        const bool stopping = co_await waiting;
-        while (stopping && !promises_.empty()) release(*NodePtr(promises_.begin()->second.node), 0);
-        co_await claims.renew();
-        if (round % kRenewalsPerLook == 0 && look.running() == 0) look.spawn(releaseRemovedByOthers());
-    }
-    keeping_ = false;
-    co_await look.all();
+    looking_ = false;
     co_return Ok{};
 }
 
@@ -228,6 +236,50 @@ Task<Result<>> SpaceAccount::spendInode(InodeId dir) {
     if (!policy) co_return Ok{};
     const shard::Amount one{0, 1};
     co_return co_await vfs_.client.metadata.quotas().check(policy->quota_root, one);
+}
+
+// --- what df shows -----------------------------------------------------------------------------------------
+
+Task<Result<>> SpaceAccount::askServers() {
+    CO_TRY(const client::FsSpace now, co_await client::askSpace(vfs_.client));
+    inodes_ = now.inodes;
+    co_return Ok{};
+}
+
+Task<Result<>> SpaceAccount::askQuota(InodeId dir) {
+    const auto policy = co_await vfs_.client.metadata.policyOf(dir, true);
+    if (policy && !policy->quota_root.none()) (void)co_await vfs_.client.metadata.quotas().get(policy->quota_root, 0);
+    quotaAsked_.erase(dir);
+    co_return Ok{};
+}
+
+Task<Result<>> SpaceAccount::learn() { return vfs_.askBriefly(spaceAsked_, askServers()); }
+
+Task<Result<struct statvfs>> SpaceAccount::statfs(InodeId dir) {
+    Task<Result<>> quota_heard = vfs_.askBriefly(quotaAsked_[dir], askQuota(dir));
+    const auto heard = co_await learn();
+    (void)co_await std::move(quota_heard);
+    CO_TRY_OK(heard);
+    if (!inodes_) co_return Error(Code::Unavailable, "no server has said yet how much room there is");
+    const Policy& policy = vfs_.client.metadata.lastPolicyOf(dir);
+    const client::FsSpace space = client::knownSpace(vfs_.client, client::FullSpan(policy));
+    const shard::Quota* quota = vfs_.client.metadata.quotas().last(policy.quota_root);
+    struct statvfs st{};
+    st.f_bsize = st.f_frsize = kBlock;
+    st.f_namemax = kMaxName;
+    st.f_blocks = space.capacity_logical / kBlock;
+    st.f_bfree = st.f_bavail = space.free_logical / kBlock;
+    if (quota && quota->limit.bytes != 0) {
+        const u64 used = quota->used.bytes + promisedIn(policy.quota_root);
+        st.f_blocks = quota->limit.bytes / kBlock;
+        st.f_bfree = (quota->limit.bytes - std::min(quota->limit.bytes, used)) / kBlock;
+        st.f_bavail = std::min(st.f_bavail, st.f_bfree);
+    }
+    constexpr u64 kUnlimitedInodes = 1ull << 40;
+    const bool limited = quota && quota->limit.inodes != 0;
+    st.f_files = limited ? quota->limit.inodes : kUnlimitedInodes;
+    st.f_ffree = st.f_favail = st.f_files - std::min(st.f_files, limited ? quota->used.inodes : *inodes_);
+    co_return st;
 }
 
 } // namespace skua::vfs

@@ -19,16 +19,12 @@ Vfs::Vfs(client::Client& c, Front& f, Options o)
       nodes(clock, front, static_cast<u64>(options.watched_entry_timeout * kSecond)),
       memory(options.dirty_mib << 20) {
     client.metadata.locks().setTold([this](const std::vector<InodeId>& inodes) { locksLost(inodes); });
-    client.spaceWait.unwanted = [this](ContentId content) { return commits.unwanted(content); };
-    client.spaceWait.reservedDataWaits = [this] { return commits.anyInReservedSpace(); };
 }
 
 Vfs::~Vfs() {
     client.metadata.locks().setTold({});
     client.metadata.locks().setLeaseEnds({});
     directoryHolds.stop();
-    client.spaceWait.unwanted = {};
-    client.spaceWait.reservedDataWaits = {};
 }
 
 void Vfs::startBackground() {
@@ -57,7 +53,7 @@ Task<> Vfs::learnLevel() {
 // So that what df shows while servers are away is not much older.
 Task<> Vfs::keepSpaceKnown() {
     for (bool stopped = false; !stopped;) {
-        (void)co_await freeSpace.learn();
+        (void)co_await space.learn();
         auto next = stop_.wait(clock, kSpaceEvery);
         stopped = co_await next;
     }
@@ -68,7 +64,7 @@ Task<> Vfs::finish(std::shared_ptr<Event> done) {
     stop_.set();
     client.metadata.locks().setLeaseEnds({});
     client.folds.stop();
-    client.spaceWait.stop();
+    space.close();
     auto told = accessTimes.done().wait(clock, kAccessTimesGrace);
     (void)co_await told;
     // What still asks does so for callers that have gone, or lets go of something: once more, and no longer.

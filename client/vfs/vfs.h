@@ -16,7 +16,6 @@
 #include "client/vfs/commit/commits.h"
 #include "client/vfs/commit/directory_holds.h"
 #include "client/vfs/commit/losses.h"
-#include "client/vfs/free_space.h"
 #include "client/vfs/front.h"
 #include "client/vfs/locks/closed_holders.h"
 #include "client/vfs/names.h"
@@ -32,6 +31,10 @@ public:
 
     // Runs the task at once, up to its first wait. finish() waits for it.
     void start(Task<> task) { tasks_.spawn(std::move(task)); }
+    // Programs such as df look at every file system of the machine, so these questions wait less than a second for the servers.
+    Task<Result<>> askBriefly(client::SharedQuestion& shared, Task<Result<>> question) {
+        return shared.ask(clock, tasks_, 700 * kMillisecond, std::move(question));
+    }
     void startBackground(); // holds, watches, leases
     // Ends what still runs, then sets `done`. Servers that are away are not waited for.
     Task<> finish(std::shared_ptr<Event> done);
@@ -55,7 +58,6 @@ public:
     Commits commits{*this, stop_};
     AccessTimes accessTimes{*this, stop_};
     SpaceAccount space{*this, stop_};
-    FreeSpace freeSpace{*this};
     DirectoryHolds directoryHolds{*this};
     ClosedHolders closedHolders{*this};
 

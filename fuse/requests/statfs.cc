@@ -9,7 +9,7 @@ namespace {
 Task<Result<>> statfs(Mount& mount, Request& request, u64 ino) {
     const NodePtr node = mount.nodes.of(ino);
     const InodeId dir = node->directory() ? node->id : node->dir;
-    CO_TRY(const struct statvfs space, co_await mount.vfs.freeSpace.in(dir));
+    CO_TRY(const struct statvfs space, co_await mount.vfs.space.statfs(dir));
     request.space(space);
     co_return Ok{};
 }

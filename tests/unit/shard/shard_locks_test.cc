@@ -123,6 +123,7 @@ TEST(FileLocksOfAClient, LastAsLongAsTheShardAnswers) {
     client::FileLocks& locks = w.client.metadata.locks();
     net::GroupCaller other(w.clock, w.transport, w.client.cluster, ClientId{88}, Random(3), w.client.options.limits);
     client::FileLocks others(w.clock, other);
+    others.stop(); // It renews nothing, and so leaves no task behind.
     ASSERT_TRUE(w.run(locks.set(file, whole(LockType::kExclusive))));
     w.cluster.advance(kSecond);
     for (int i = 0; i < 10; i++) {

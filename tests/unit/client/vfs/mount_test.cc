@@ -146,8 +146,8 @@ TEST(Mount, HolesCostNothing) {
 
 TEST(Mount, WhoAsksForTheMountPointWaitsLessThanASecondForServers) {
     MountWorld w;
-    ASSERT_TRUE(w.run(w.mount.freeSpace.learn()));
-    const u64 blocks = w.run(w.mount.freeSpace.in(kRoot))->f_blocks;
+    ASSERT_TRUE(w.run(w.mount.space.learn()));
+    const u64 blocks = w.run(w.mount.space.statfs(kRoot))->f_blocks;
     EXPECT_GT(blocks, 0u);
     const vfs::NodePtr root = w.mount.nodes.of(1);
     ASSERT_TRUE(w.run(w.mount.attributes.refresh(root)));
@@ -155,11 +155,11 @@ TEST(Mount, WhoAsksForTheMountPointWaitsLessThanASecondForServers) {
     w.transport.shards_away = w.transport.registry_away = true;
     for (int i = 0; i < 3; i++) {
         const u64 before = w.clock.now().value;
-        EXPECT_TRUE(w.run(w.mount.freeSpace.learn()));
+        EXPECT_TRUE(w.run(w.mount.space.learn()));
         EXPECT_TRUE(w.run(w.mount.attributes.refresh(root)));
         EXPECT_LE(w.clock.now().value - before, i == 0 ? 1500 * kMillisecond : 0) << "both, the first time";
     }
-    EXPECT_EQ(w.run(w.mount.freeSpace.in(kRoot))->f_blocks, blocks);
+    EXPECT_EQ(w.run(w.mount.space.statfs(kRoot))->f_blocks, blocks);
 }
 
 // Nobody writes for days: what was sent is sent anew in time, before disks forget it.
