@@ -30,20 +30,11 @@ fuse_entry_param Mount::entryOf(Node& node) {
 
 void Mount::interrupted(std::shared_ptr<Request::InFlight> flight) {
     interrupted_.push_back(std::move(flight));
-    if (watching_) return;
-    watching_ = true;
-    struct Later {
-        static Task<> begin(Mount& mount) {
-            Sleep breath(mount.clock, 0);
-            co_await breath; // out of libfuse's locks
-            (void)co_await mount.watchInterrupted();
-            co_return Ok{};
-        }
-    };
-    start(Later::begin(*this));
+    if (!std::exchange(watching_, true)) start(watchInterrupted());
 }
 
 Task<> Mount::watchInterrupted() {
+    co_await sleepFor(clock, 0); // out of libfuse's locks
     while (!interrupted_.empty()) {
         std::vector<std::shared_ptr<Request::InFlight>> still;
         std::swap(still, interrupted_);
@@ -57,8 +48,7 @@ Task<> Mount::watchInterrupted() {
             fuse_reply_err(req, EINTR);
         }
         if (interrupted_.empty()) break;
-        Sleep nap(clock, kLookAgain);
-        co_await nap;
+        co_await sleepFor(clock, kLookAgain);
     }
     watching_ = false;
     co_return Ok{};
@@ -81,7 +71,7 @@ void Mount::changesDiscarded(const NodePtr& node) {
 
 void Mount::committedWhole(Node& node) {
     kernel(node).resized = false; // the kernel has written these bytes itself
-    kernel(node).cachedContent = node.direct ? ContentId() : node.attributes.content;
+    kernel(node).cachedContent = node.uses.direct() ? ContentId() : node.attributes.content;
     kernel(node).cachedGeneration = node.attributes.generation;
 }
 

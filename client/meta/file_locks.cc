@@ -76,13 +76,9 @@ Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock l
             if (of(inode).size() >= kMostLocksUnderLease) setLease(inode, File::Lease::kReturning);
             co_return nothing;
         }
-        shard::SetLock request;
-        request.inode = inode;
-        request.lock = lock;
-        if (s.files > 0) request.session = s.id;
-        const shard::SetLock sent = request;
+        const shard::SetLock sent{inode, lock, s.files > 0 ? s.id : Age{}};
         const Monotonic asked = clock_.now();
-        auto reply = co_await caller_.mutate(groupOf(shard), std::move(request));
+        auto reply = co_await caller_.mutate(groupOf(shard), sent);
         if (reply.code() == Code::LockLost) {
             lose(shard, sent.session);
             continue; // a session that ended had nothing to do with this file, perhaps
@@ -127,9 +123,7 @@ Task<Result<std::optional<FileLock>>> FileLocks::holder(InodeId inode, FileLock 
     if (const FileLock* here = findConflict(of(inode), wanted)) co_return std::optional<FileLock>(*here);
     if (wanted.kind == LockKind::kRange && leaseOn(inode) == File::Lease::kGranting && hold(inode))
         co_return std::optional<FileLock>();
-    shard::GetLock request;
-    request.inode = inode;
-    request.wanted = wanted;
+    const shard::GetLock request{inode, wanted};
     CO_TRY(auto reply, co_await caller_.query(groupOf(inode.shard()), request));
     co_return reply.holder;
 }
@@ -163,13 +157,9 @@ void FileLocks::gaveUp(InodeId inode) {
 void FileLocks::forget(InodeId inode) {
     const auto file = files_.find(inode);
     if (file == files_.end()) return;
-    for (const FileLock& l : file->second.locks) {
-        shard::SetLock release;
-        release.inode = inode;
-        release.lock = l;
-        release.lock.type = LockType::kNone;
-        release.session = l.session;
-        releaseLater(release);
+    for (FileLock lock : file->second.locks) {
+        lock.type = LockType::kNone;
+        releaseLater({inode, lock, lock.session});
     }
     if (file->second.lease != File::Lease::kNone) {
         file->second = {{}, {}, file->second.session, {}, File::Lease::kReturning};
@@ -222,8 +212,7 @@ bool FileLocks::hold(InodeId inode) const {
 
 Task<Result<>> FileLocks::sure(InodeId inode) {
     if (of(inode).empty() || hold(inode)) co_return Ok{};
-    auto renewed = co_await renew(inode.shard());
-    co_return renewed;
+    co_return co_await renew(inode.shard());
 }
 
 // --- lock leases -------------------------------------------------------------------------------------------

@@ -161,8 +161,7 @@ Task<> LeaseSession::takeTurn() {
         maybe_applied = maybe_applied || reply.code() == Code::OutcomeUnknown;
         if (caller_.limits().total_ns != 0) timeouts_++; // on a hard mount, programs go on waiting
         progress_.pulse();
-        Sleep nap(clock_, kResendAfter);
-        co_await nap;
+        co_await sleepFor(clock_, kResendAfter);
     }
     batches_++;
     if (watches_.alive(shard_)) watched_ = asked;

@@ -57,8 +57,7 @@ Task<Result<>> Leases::settle(ShardId shard) {
         auto done = co_await session->settle();
         if (!done && !mayGoOn(*session)) co_return done;
     }
-    auto others = co_await settleOthers(shard);
-    co_return others;
+    co_return co_await settleOthers(shard);
 }
 
 Task<Result<>> Leases::settleOthers(ShardId but) {

@@ -86,8 +86,7 @@ Task<Result<typename R::Reply>> Leases::query(GroupId group, R request) {
         const auto ready = co_await makeWay(session);
         if (!ready && !session->refused()) co_return ready.error();
     }
-    auto reply = co_await caller_.query(group, std::move(request));
-    co_return reply;
+    co_return co_await caller_.query(group, std::move(request));
 }
 
 template <class R>
@@ -120,8 +119,7 @@ Task<Result<typename R::Reply>> Leases::mutate(GroupId group, R request, [[maybe
             if (!mayGoOn(*session)) co_return done.error();
         }
     }
-    auto reply = co_await send(group, std::move(request));
-    co_return reply;
+    co_return co_await send(group, std::move(request));
 }
 
 template <class R>
@@ -131,8 +129,7 @@ Task<Result<typename R::Reply>> Leases::send(GroupId group, R request) {
         shard::eachInodeOf(request, [&](InodeId inode) { inodes.push_back(inode); });
         CO_TRY_OK(co_await makeWayFor(group, inodes));
     }
-    auto reply = co_await caller_.mutate(group, std::move(request));
-    co_return reply;
+    co_return co_await caller_.mutate(group, std::move(request));
 }
 
 } // namespace skua::client

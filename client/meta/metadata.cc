@@ -26,20 +26,12 @@ Task<Result<Entry>> Metadata::lookup(InodeId dir, std::string name) {
     const Watches::Asking asking(watches_, dir.shard()); // until the attributes are there, too
     shard::Lookup request{dir, name};
     CO_TRY(auto reply, co_await leases_.query(groupOf(dir.shard()), request));
-    Entry entry;
-    entry.inode = reply.inode;
-    entry.edge = reply.edge;
-    if (reply.attributes) {
-        entry.attributes = *reply.attributes;
-    } else {
-        CO_TRY(entry.attributes, co_await getAttr(reply.inode));
-    }
-    co_return entry;
+    if (!reply.attributes) { CO_TRY(reply.attributes, co_await getAttr(reply.inode)); }
+    co_return Entry{reply.inode, reply.edge, *reply.attributes};
 }
 
 Task<Result<Attributes>> Metadata::getAttr(InodeId inode) {
-    shard::GetAttr request;
-    request.inodes.push_back(inode);
+    const shard::GetAttr request{{inode}};
     CO_TRY(auto reply, co_await leases_.query(groupOf(inode.shard()), request));
     if (reply.attributes.size() != 1 || !reply.attributes[0]) co_return Error(Code::NotFound, "this inode is gone");
     co_return *reply.attributes[0];
@@ -99,14 +91,12 @@ Task<Result<shard::ReadDir::Reply>> Metadata::readDir(InodeId dir, u64 cookie, u
 
 Task<Result<shard::Open::Reply>> Metadata::open(InodeId inode) {
     shard::Open request{inode};
-    auto reply = co_await leases_.query(groupOf(inode.shard()), request);
-    co_return reply;
+    co_return co_await leases_.query(groupOf(inode.shard()), request);
 }
 
 Task<Result<shard::Spans::Reply>> Metadata::spans(ContentId content, Generation generation, u64 from, u32 limit) {
     shard::Spans request{content, generation, from, limit};
-    auto reply = co_await leases_.query(groupOf(content.shard()), request);
-    co_return reply;
+    co_return co_await leases_.query(groupOf(content.shard()), request);
 }
 
 Task<Result<std::vector<shard::PatchedWindow>>> Metadata::patched(ContentId content) {
@@ -177,11 +167,7 @@ Task<Result<Attributes>> Metadata::setAttr(shard::SetAttr request) {
 Task<Result<>> Metadata::setXattr(InodeId inode, std::string name, std::string value, shard::XattrMode mode) {
     if (name.empty() || name.size() > kMaxXattrName) co_return Error(Code::Invalid, "a name of an attribute has 1 to 255 bytes");
     if (name.size() + value.size() > kMaxXattrs) co_return Error(Code::NoSpace, "attributes have at most 4 KiB together");
-    shard::SetXattr request;
-    request.inode = inode;
-    request.xattr.name = std::move(name);
-    request.xattr.value.value = std::move(value);
-    request.xattr_mode = mode;
+    const shard::SetXattr request{inode, {std::move(name), {std::move(value)}}, mode};
     CO_TRY_OK(co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return Ok{};
 }
@@ -212,10 +198,7 @@ Task<Result<typename R::Reply>> Metadata::commit(GroupId group, R request, Commi
     constexpr int kMends = 4; // a disk that moves so often while one file is written has other troubles
     for (int attempt = 0;; attempt++) {
         const bool last = spansOf(request).empty() || !mend_ || attempt == kMends;
-        if (last) {
-            auto reply = co_await leases_.mutate(group, std::move(request), when);
-            co_return reply;
-        }
+        if (last) co_return co_await leases_.mutate(group, std::move(request), when);
         R copy = request;
         auto reply = co_await leases_.mutate(group, std::move(copy));
         if (reply.code() != Code::Stale) co_return reply;
@@ -226,8 +209,7 @@ Task<Result<typename R::Reply>> Metadata::commit(GroupId group, R request, Commi
 Task<Result<shard::CommitFile::Reply>> Metadata::commitFile(shard::CommitFile request, Commit when) {
     CO_TRY_OK(checkName(request.name));
     const GroupId group = groupOf(request.dir.shard());
-    auto reply = co_await commit(group, std::move(request), when);
-    co_return reply;
+    co_return co_await commit(group, std::move(request), when);
 }
 
 Task<Result<Attributes>> Metadata::setContent(shard::SetContent request) {
@@ -266,17 +248,13 @@ Task<Result<>> Metadata::abandonBlocks(shard::AbandonBlocks request) {
 }
 
 Task<Result<>> Metadata::hold(InodeId inode, bool release) {
-    shard::Hold request;
-    request.inodes.push_back(inode);
-    request.release = release;
+    const shard::Hold request{{inode}, {}, release};
     CO_TRY_OK(co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return Ok{};
 }
 
 Task<Result<>> Metadata::reportBad(BlockServiceId service, BlockId block) {
-    shard::ReportBad request;
-    request.service = service;
-    request.blocks.push_back(block);
+    const shard::ReportBad request{service, {block}};
     CO_TRY_OK(co_await leases_.mutate(groupOf(block.content.shard()), request));
     co_return Ok{};
 }
@@ -285,8 +263,7 @@ Task<Result<>> Metadata::reportBad(BlockServiceId service, BlockId block) {
 
 Task<Result<shard::GetPolicy::Reply>> Metadata::getPolicy(InodeId dir) {
     shard::GetPolicy request{dir};
-    auto reply = co_await leases_.query(groupOf(dir.shard()), request);
-    co_return reply;
+    co_return co_await leases_.query(groupOf(dir.shard()), request);
 }
 
 Task<Result<Policy>> Metadata::policyOf(InodeId dir, bool fresh) {

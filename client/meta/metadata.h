@@ -136,9 +136,11 @@ public:
     Task<Result<u64>> setPolicy(InodeId dir, Policy own, bool with_files = false);
 
 private:
-    Task<Result<Attributes>> mkdirHere(InodeId dir, std::string name, u32 mode, Owner owner);
+    // Sends a request that makes an inode, with a new id. It takes another one if the reservation has expired.
+    template <class R>
+    Task<Result<Attributes>> makeHere(R request, InodeType type);
     Task<> checkInto(InodeId dir, std::string name, InodeId inode, Result<>& result);
-    Task<> touchMoved(std::vector<InodeId> moved);
+    Task<> touchMoved(InodeId moved);
     Task<Result<>> walkPolicy(InodeId dir, Policy parent, bool with_files, u64& changed, u32 depth);
     Task<Result<>> joinQuota(InodeId root, const std::vector<shard::DirEntry>& entries);
     Task<> getAttrsOf(ShardId shard, std::vector<InodeId> inodes, std::vector<std::size_t> places,

@@ -35,22 +35,25 @@ Task<Result<shard::Open::Reply>> Metadata::openNamed(InodeId dir, std::string na
     co_return reply;
 }
 
-Task<Result<Attributes>> Metadata::mkdirHere(InodeId dir, std::string name, u32 mode, Owner owner) {
+template <class R>
+Task<Result<Attributes>> Metadata::makeHere(R request, InodeType type) {
+    const ShardId shard = request.dir.shard();
     for (int attempt = 0;; attempt++) {
-        CO_TRY(NewId id, co_await reservations_.take(dir.shard()));
-        const InodeId inode = InodeId::make(InodeType::kDirectory, id.counter | InodeId::kByShard, dir.shard());
-        shard::MakeDirHere request{dir, name, id.reservation(), inode, mode & 07777, owner.uid, owner.gid};
-        auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
+        CO_TRY(const NewId id, co_await reservations_.take(shard));
+        request.reservation = id.reservation();
+        request.inode = InodeId::make(type, id.counter | (type == InodeType::kDirectory ? InodeId::kByShard : 0), shard);
+        auto reply = co_await leases_.mutate(groupOf(shard), request);
         if (reply) co_return reply->attributes;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
-        reservations_.drop(dir.shard(), id.reservation());
+        reservations_.drop(shard, id.reservation());
     }
 }
 
 Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode, Owner owner) {
     CO_TRY_OK(checkName(name));
     if (leases_.holds(dir) || (dir != kRoot && features_.has(Feature::kShardDirectories) && spread_.stays(dir))) {
-        auto made = co_await mkdirHere(dir, name, mode, owner);
+        const shard::MakeDirHere here{dir, name, {}, {}, mode & 07777, owner.uid, owner.gid};
+        auto made = co_await makeHere(here, InodeType::kDirectory);
         if (made && policies_.contains(dir.value) && policies_.size() < kMostPolicies)
             policies_[made->inode.value] = policies_[dir.value]; // it inherits everything
         if (made || made.code() != Code::NotSupported) co_return made;
@@ -107,12 +110,10 @@ Task<Result<InodeId>> Metadata::unlink(InodeId dir, std::string name, InodeId ex
 
 // The change time of what got another name, where the inode lives in a shard that had no part in it. The names are changed
 // already, so an error here is not one of theirs.
-Task<> Metadata::touchMoved(std::vector<InodeId> moved) {
-    for (const InodeId inode : moved) {
-        shard::SetAttr nothing;
-        nothing.inode = inode;
-        (void)co_await leases_.mutate(groupOf(inode.shard()), nothing);
-    }
+Task<> Metadata::touchMoved(InodeId moved) {
+    shard::SetAttr nothing;
+    nothing.inode = moved;
+    (void)co_await leases_.mutate(groupOf(moved.shard()), nothing);
     co_return Ok{};
 }
 
@@ -126,14 +127,11 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
         cdc::Exchange request{from_dir, from_name, to_dir, to_name, a.inode, b.inode};
         CO_TRY_OK(co_await leases_.mutate(kCoordinatorGroup, request));
         // The shard of a directory touches what it now names, and a directory's own shard when it gets another parent.
-        std::vector<InodeId> untouched;
-        const auto add = [&](InodeId inode, InodeId now_in) {
-            const bool new_parent = inode.isDirectory() && from_dir != to_dir;
-            if (inode.shard() != now_in.shard() && !new_parent) untouched.push_back(inode);
+        const auto untouched = [&](InodeId inode, InodeId now_in) {
+            return inode.shard() != now_in.shard() && !(inode.isDirectory() && from_dir != to_dir);
         };
-        add(a.inode, to_dir);
-        add(b.inode, from_dir);
-        (void)co_await touchMoved(std::move(untouched));
+        if (untouched(a.inode, to_dir)) co_await touchMoved(a.inode);
+        if (untouched(b.inode, from_dir)) co_await touchMoved(b.inode);
         co_return InodeId{};
     }
     if (moved.none()) {
@@ -145,10 +143,7 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
     if (from_dir.shard() == to_dir.shard() && (same_dir || !moved.isDirectory())) {
         shard::RenameHere request{from_dir, from_name, to_dir, to_name, moved, flags.no_replace, flags.hold};
         auto reply = co_await leases_.mutate(groupOf(from_dir.shard()), request);
-        if (reply && moved.shard() != from_dir.shard()) {
-            std::vector<InodeId> untouched{moved};
-            (void)co_await touchMoved(std::move(untouched));
-        }
+        if (reply && moved.shard() != from_dir.shard()) co_await touchMoved(moved);
         if (reply) co_return reply->replaced;
         if (reply.code() != Code::NotSupported) co_return reply.error();
     }
@@ -163,10 +158,7 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
     if (maybe_leased) (void)co_await getPolicy(moved);
     cdc::Rename request{from_dir, from_name, to_dir, to_name, moved, flags.no_replace};
     CO_TRY(auto reply, co_await leases_.mutate(kCoordinatorGroup, request));
-    if (moved.shard() != to_dir.shard() && (same_dir || !moved.isDirectory())) {
-        std::vector<InodeId> untouched{moved};
-        (void)co_await touchMoved(std::move(untouched));
-    }
+    if (moved.shard() != to_dir.shard() && (same_dir || !moved.isDirectory())) co_await touchMoved(moved);
     co_return reply.replaced;
 }
 
@@ -192,26 +184,14 @@ Task<Result<Attributes>> Metadata::symlink(InodeId dir, std::string name, std::s
     CO_TRY_OK(checkName(name));
     if (target.empty()) co_return Error(Code::NotFound, "a symlink's target is empty");
     if (target.size() > kMaxTarget) co_return Error(Code::NameTooLong, "a symlink's target has at most 4,095 bytes");
-    for (int attempt = 0;; attempt++) {
-        CO_TRY(NewId id, co_await reservations_.take(dir.shard()));
-        shard::Symlink request{dir, name, id.reservation(), id.inode(InodeType::kSpecial), target, owner.uid, owner.gid};
-        auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
-        if (reply) co_return reply->attributes;
-        if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
-        reservations_.drop(dir.shard(), id.reservation());
-    }
+    const shard::Symlink request{dir, name, {}, {}, target, owner.uid, owner.gid};
+    co_return co_await makeHere(request, InodeType::kSpecial);
 }
 
 Task<Result<Attributes>> Metadata::makeNode(InodeId dir, std::string name, u32 mode, u64 device, Owner owner) {
     CO_TRY_OK(checkName(name));
-    for (int attempt = 0;; attempt++) {
-        CO_TRY(NewId id, co_await reservations_.take(dir.shard()));
-        shard::MakeNode request{dir, name, id.reservation(), id.inode(InodeType::kSpecial), mode, device, owner.uid, owner.gid};
-        auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
-        if (reply) co_return reply->attributes;
-        if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
-        reservations_.drop(dir.shard(), id.reservation());
-    }
+    const shard::MakeNode request{dir, name, {}, {}, mode, device, owner.uid, owner.gid};
+    co_return co_await makeHere(request, InodeType::kSpecial);
 }
 
 // --- the past -----------------------------------------------------------------------------------------------
@@ -223,24 +203,12 @@ Task<Result<std::vector<Version>>> Metadata::versions(InodeId dir, std::string n
     std::vector<Version> all;
     std::vector<InodeId> files;
     for (auto& e : past.entries) {
-        Version v;
-        v.kind = Version::Kind::kEntry;
-        v.name = e.name;
-        v.inode = e.inode;
-        v.until = e.until;
-        v.purge = e.purge;
-        v.directory = e.inode.isDirectory();
-        if (e.attributes) {
-            v.size = e.attributes->size;
-            v.mtime = e.attributes->mtime;
-        } else {
-            auto attributes = co_await getAttr(e.inode);
-            if (attributes) {
-                v.size = attributes->size;
-                v.mtime = attributes->mtime;
-            }
+        if (!e.attributes) {
+            const auto elsewhere = co_await getAttr(e.inode);
+            if (elsewhere) e.attributes = *elsewhere;
         }
-        all.push_back(v);
+        const Attributes had = e.attributes.value_or(Attributes());
+        all.push_back({Version::Kind::kEntry, e.name, e.inode, e.until, e.purge, had.mtime, had.size, e.inode.isDirectory()});
         if (e.inode.isFile()) files.push_back(e.inode);
     }
     shard::Lookup now{dir, name};
@@ -254,17 +222,8 @@ Task<Result<std::vector<Version>>> Metadata::versions(InodeId dir, std::string n
         auto contents = co_await leases_.query(groupOf(file.shard()), ask);
         if (contents.code() == Code::NotFound) continue;
         if (!contents) co_return contents.error();
-        for (auto& c : contents->contents) {
-            Version v;
-            v.kind = Version::Kind::kContent;
-            v.name = name;
-            v.inode = file;
-            v.until = c.until;
-            v.purge = c.purge;
-            v.mtime = c.mtime;
-            v.size = c.size;
-            all.push_back(v);
-        }
+        for (auto& c : contents->contents)
+            all.push_back({Version::Kind::kContent, name, file, c.until, c.purge, c.mtime, c.size});
     }
     std::sort(all.begin(), all.end(), [](const Version& a, const Version& b) { return b.until < a.until; });
     co_return all;

@@ -85,8 +85,7 @@ Task<Result<>> Claims::waitForRoom(u64 bytes, FullSpan span) {
         if (wanted > free)
             co_return Error(Code::NoSpace, "the disks are full, or fallocate has reserved the rest for other files");
         if (wanted + writtenLately(span) <= free || client_.clock.now() >= until) co_return Ok{};
-        Sleep nap(client_.clock, kWritesTogether);
-        co_await nap;
+        co_await sleepFor(client_.clock, kWritesTogether);
     }
 }
 

@@ -65,8 +65,7 @@ Task<> SpaceWait::rest() {
         if (tell) tell(why);
         else log::warn("writers are waiting: {}", why);
     }
-    Sleep nap(client_.clock, kLookForRoom);
-    co_await nap;
+    co_await sleepFor(client_.clock, kLookForRoom);
     co_await client_.services.freshenRoom(0);
     co_return Ok{};
 }

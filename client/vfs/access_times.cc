@@ -15,7 +15,7 @@ constexpr u64 kTogether = 16;
 constexpr std::size_t kMostWaiting = 100'000; // more are left out; the next read tries again
 
 Wall mtimeOf(const Node& node) {
-    const bool dirty = node.content && node.content->dirty();
+    const bool dirty = node.dirty();
     return dirty ? node.content->mtime().value_or(node.attributes.mtime) : node.attributes.mtime;
 }
 
@@ -112,7 +112,7 @@ Task<> AccessTimes::send(u64 id, Semaphore& turns) {
         it = waiting_.find(id);
     }
     // Not while it is open: closed() may take the time back.
-    const bool later = node && !stop_.isSet() && (node->handles > 0 || (node->content && node->content->dirty()));
+    const bool later = node && !stop_.isSet() && (node->uses.handles() > 0 || node->dirty());
     if (it != waiting_.end() && !allowed(InodeId{id}.isDirectory())) {
         waiting_.erase(it);
         it = waiting_.end();

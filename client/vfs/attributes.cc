@@ -24,14 +24,7 @@ void setHere(Vfs& vfs, const NodePtr& node, const shard::SetAttr& set) {
     if (mtime) a.mtime = *mtime;
     if (mtime && node->content) node->content->setMtime(*mtime);
     a.ctime = vfs.now();
-    if (!node->exclusive) return;
-    shard::SetAttr& later = node->deferred;
-    later.inode = node->id;
-    if (set.mode) later.mode = set.mode;
-    if (set.uid) later.uid = set.uid;
-    if (set.gid) later.gid = set.gid;
-    if (set.atime || set.atime_now) later.atime = a.atime;
-    if (mtime) later.mtime = mtime;
+    if (node->exclusive) node->deferred.add(node->id, set, a);
 }
 
 u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
@@ -73,18 +66,16 @@ Task<Result<>> resize(Vfs& vfs, NodePtr node, u64 size, bool commit) {
     content.truncate(size, vfs.now());
     vfs.attributes.changedHere(node);
     if (!commit || node->pending()) co_return Ok{};
-    auto done = co_await vfs.commits.publishLocked(node);
-    co_return done;
+    co_return co_await vfs.commits.publishLocked(node);
 }
 
 Task<Result<>> applyChange(Vfs& vfs, const Call& call, NodePtr node, AttributeChange change, u64 file) {
     Locked locked = co_await lock(node);
     if (!anything(change) && !change.size) {
-        // chown() to nobody, or what the kernel says before a write: the bits go. Who may not chown is about to write, and
+        // chown() to nobody, or what a front end asks for before a write: the bits go. Who may not chown is about to write, and
         // takes them away then.
         if (call.uid() != 0 && call.uid() != node->attributes.uid) co_return Ok{};
-        auto done = co_await dropPrivileges(vfs, node, call.caller());
-        co_return done;
+        co_return co_await dropPrivileges(vfs, node, call.caller());
     }
     const bool chown = change.uid || change.gid;
     if (chown) { CO_TRY_OK(co_await vfs.attributes.refresh(node)); }
@@ -93,23 +84,21 @@ Task<Result<>> applyChange(Vfs& vfs, const Call& call, NodePtr node, AttributeCh
     if (change.size) {
         if (file != 0 && hasLostLock(vfs, *node, {file, call.pid(), true}))
             co_return Error(Code::LockLost, "this program's lock was lost");
-        node->handles++; // so that its content stays
+        node->uses.open(); // so that its content stays
         auto done = co_await resize(vfs, node, *change.size, file == 0);
-        if (--node->handles == 0 && node->content && !node->pending()) {
+        if (node->uses.close() && node->content && !node->pending()) {
             vfs.commits.forgetContent(node);
-            node->errors.failed = Error();
+            node->errors.forgetFailure();
         }
         if (!done) co_return done;
     }
     if (!anything(change)) {
         if (!change.size) co_return Ok{};
-        auto heard = co_await vfs.attributes.refresh(node);
-        co_return heard;
+        co_return co_await vfs.attributes.refresh(node);
     }
     CO_TRY_OK(co_await vfs.attributes.set(node, set));
     if (!chown) co_return Ok{};
-    auto done = co_await dropPrivileges(vfs, node, call.caller()); // somebody elsewhere may just have set them
-    co_return done;
+    co_return co_await dropPrivileges(vfs, node, call.caller()); // somebody elsewhere may just have set them
 }
 
 } // namespace
@@ -129,7 +118,7 @@ struct stat AttributeCache::statOf(const Node& node) {
     st.st_ino = node.ino;
     st.st_atim = client::timeOf(vfs_.accessTimes.of(node));
     st.st_ctim = client::timeOf(node.ctime());
-    if (node.content && node.content->dirty()) {
+    if (node.dirty()) {
         st.st_size = static_cast<off_t>(node.content->size());
         st.st_blocks = static_cast<blkcnt_t>((node.content->stored() + 511) / 512);
         if (node.content->mtime()) st.st_mtim = client::timeOf(*node.content->mtime());
@@ -139,8 +128,8 @@ struct stat AttributeCache::statOf(const Node& node) {
 }
 
 Task<Result<>> AttributeCache::refresh(NodePtr node) {
-    if (node->pending() || node->dropped() || fresh(*node) > 0) co_return Ok{};
-    // df and umount look at the mount point, too. What was never heard of is waited for.
+    if (node->oursAlone() || fresh(*node) > 0) co_return Ok{};
+    // df and umount look at the root, too. What was never heard of is waited for.
     Task<Result<>> answer = refreshNow(node);
     if (node->ino == 1 && node->attributes.ctime.value != 0) answer = vfs_.askBriefly(rootAsked_, std::move(answer));
     co_return co_await std::move(answer);
@@ -181,7 +170,7 @@ double AttributeCache::fresh(const Node& node) {
 
 Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
     if (set.atime || set.atime_now) vfs_.accessTimes.forget(*node);
-    if (node->pending() || node->dropped() || (node->exclusive && node->handles > 0)) {
+    if (node->oursAlone() || (node->exclusive && node->uses.handles() > 0)) {
         setHere(vfs_, node, set);
         changedHere(node);
         co_return Ok{};
@@ -190,7 +179,7 @@ Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
     heardNow(node, now);
     changedHere(node);
     const bool timed = set.mtime || set.mtime_now;
-    if (timed && node->content && node->content->dirty()) node->content->setMtime(now.mtime);
+    if (timed && node->dirty()) node->content->setMtime(now.mtime);
     co_return Ok{};
 }
 

@@ -38,9 +38,9 @@ Task<Result<>> openNow(Vfs& vfs, Call& call, NodePtr node, int flags, bool& keep
         keep = false;
         co_return Ok{};
     }
-    if (node->pending() || node->dropped() || content->dirty()) {
+    if (node->oursAlone() || content->dirty()) {
         CO_TRY_OK(co_await checkNames(vfs, call, node));
-        if (node->pending() || node->dropped() || content->noBase()) co_return Ok{};
+        if (node->oursAlone() || content->noBase()) co_return Ok{};
         CO_TRY_OK(co_await vfs.attributes.refreshNow(node));
         keep = vfs.front.opened(*node, false, false);
         co_return Ok{};
@@ -58,14 +58,14 @@ Task<Result<>> openNow(Vfs& vfs, Call& call, NodePtr node, int flags, bool& keep
 
 // Changes that were given up since the file was opened count more than `done`.
 Result<> tell(const Call& call, Node& node, Result<> done) {
-    if (node.errors.lostBytes.code != Code::Ok) done = node.errors.lostBytes;
-    if (!done) node.errors.told = !call.gone();
+    if (!node.errors.kept()) done = node.errors.kept();
+    if (!done) node.errors.setTold(!call.gone());
     return done;
 }
 
 Task<Result<>> syncNode(Vfs& vfs, const Call& call, NodePtr node) {
     auto done = co_await vfs.commits.makeDurable(node);
-    if (done && node->errors.incomplete.code != Code::Ok) done = node->errors.incomplete;
+    if (done) done = node->errors.complete();
     co_return tell(call, *node, done);
 }
 
@@ -114,14 +114,14 @@ Task<Result<>> allocate(Vfs& vfs, const Call& call, NodePtr node, int mode, u64 
     if (offset > kMaxFileSize || length > kMaxFileSize - offset) co_return Error(Code::TooLarge, "a file has at most 2^60 bytes");
     const LockUser user{handle, call.pid(), true};
     auto ready = co_await checkLocks(vfs, node, user);
-    // Otherwise the appended bytes would be fixed at the end that this mount knows, over those of other mounts.
+    // Otherwise the appended bytes would be fixed at the end that this client knows, over those of other clients.
     if (ready && !node->pending() && node->content->appends()) ready = co_await vfs.commits.publishLocked(node);
     if (ready) ready = co_await vfs.attributes.refresh(node);
     if (ready) ready = co_await node->content->ensureBase();
     const u64 end = offset + length;
     const bool punches = mode & FALLOC_FL_PUNCH_HOLE;
     if (ready && !punches) ready = co_await vfs.space.reserve(node, offset, end, mode & FALLOC_FL_ZERO_RANGE);
-    // The kernel does not mark these requests.
+    // Call::takesPrivileges() does not cover this call.
     if (ready && call.uid() != 0) ready = co_await dropPrivileges(vfs, node, call.caller());
     if (ready && hasLostLock(vfs, *node, user)) ready = Error(Code::LockLost, "this program's lock was lost");
     if (!ready) co_return ready.error();
@@ -143,9 +143,9 @@ Task<> publishLater(Vfs& vfs, NodePtr node, Closes::Turn close) {
     Locked locked = co_await lock(node);
     const auto done = co_await vfs.commits.publishLocked(node);
     if (!done) {
-        node->errors.incomplete = done.error();
+        node->errors.leftIncomplete(done.error());
         vfs.closes.failed(done.error());
-        if (!node->dir.none()) vfs.nodes.of(Nodes::inoOf(node->dir))->errors.lostBytes = done.error();
+        if (!node->dir.none()) vfs.nodes.of(Nodes::inoOf(node->dir))->errors.lose(done.error());
     }
     vfs.closes.end(close.number);
     co_return Ok{};
@@ -181,7 +181,7 @@ Task<> releaseNode(Vfs& vfs, NodePtr node, bool writes, bool drop, u64 number, p
 Task<> abandonNode(Vfs& vfs, NodePtr node, bool made_here, bool commit) {
     if (made_here) {
         Locked locked = co_await lock(node);
-        if (node->pending() && node->handles == 1) vfs.names.drop(node); // unless somebody has opened it meanwhile
+        if (node->pending() && node->uses.handles() == 1) vfs.names.drop(node); // unless somebody has opened it meanwhile
     }
     co_return co_await vfs.commits.closed(node, commit);
 }
@@ -216,7 +216,7 @@ const NodePtr& File::opened() const {
 }
 
 NodePtr File::end() {
-    opened()->direct -= direct_;
+    opened()->uses.countDirect(direct_ ? -1 : 0);
     vfs_.openFiles.erase(number_);
     state_ = State::kClosed;
     return node_;
@@ -224,8 +224,8 @@ NodePtr File::end() {
 
 Task<Result<>> File::open(Call& call, NodePtr node, int flags) {
     // It was removed before its first commit, and nobody has it open. The front end must look the name up again.
-    if (node->dropped() && node->handles == 0) co_return Error(Code::Stale);
-    node->handles++; // content stays from here on
+    if (node->dropped() && node->uses.handles() == 0) co_return Error(Code::Stale);
+    node->uses.open(); // content stays from here on
     vfs_.commits.contentOf(node);
     const auto done = co_await openNow(vfs_, call, node, flags, cacheIsValid_);
     if (!done) {
@@ -254,19 +254,19 @@ Task<Result<>> File::create(const Call& call, NodePtr dir, std::string name, int
     } else if (flags & O_EXCL) {
         CO_TRY(node, co_await createExclusively(vfs_, dir, name, *is));
     } else if ((node = vfs_.nodes.pending(dir->id, name))) { // another thread was first
-        node->lookups++;
+        node->uses.lookedUp();
     } else {
         CO_TRY(node, co_await vfs_.names.makeOurs(dir, name, is->mode, is->owner, flags & O_TRUNC));
-        madeHere_ = node->handles == 0;
+        madeHere_ = node->uses.handles() == 0;
     }
-    if (madeHere_) node->xattrs = is->acls;
-    node->handles++;
+    if (madeHere_) node->xattrs.inherit(is->acls);
+    node->uses.open();
     created_ = true;
     begin(call, node, flags);
     co_return Ok{};
 }
 
-void File::bypassCache() { opened()->direct += !std::exchange(direct_, true); }
+void File::bypassCache() { opened()->uses.countDirect(std::exchange(direct_, true) ? 0 : 1); }
 
 Task<Result<std::vector<Buffer>>> File::pread(const Call& call, u64 offset, u64 size) {
     if ((flags_ & O_ACCMODE) == O_WRONLY) return notOpenFor<std::vector<Buffer>>("reading");
@@ -307,7 +307,7 @@ bool File::needsFlush() const {
     const Node& node = *opened();
     // In a leased directory, O_EXCL has not waited for the shard.
     const bool decided = node.exclusive && !vfs_.options.async_close && !vfs_.client.metadata.leases().settled(node.id.shard());
-    return writes() && (decided || node.pending() || node.content->dirty() || node.anyDeferred());
+    return writes() && (decided || node.pending() || node.content->dirty() || node.deferred.any());
 }
 
 Task<Result<>> File::flush(const Call& call, bool commit) { return flushNode(vfs_, call, opened(), commit, writes()); }

@@ -50,16 +50,16 @@ NodePtr Listing::take(const Item& item) {
     const bool dots = item.name == "." || item.name == "..";
     // Attributes that are older than what was changed here are not told; nor names of a changed directory; nor attributes of a
     // file that is open: it may have been heard of since.
-    // After a notice of any change in their shards, the kernel has to look them up one by one, too.
+    // After a notice of any change in their shards, the front end has to look them up one by one, too.
     const bool unchanged =
         item.tick > std::max(vfs_.attributes.lastNotice(item.inode.shard()), vfs_.attributes.lastNotice(node_->id.shard())) &&
         vfs_.clock.now().value < item.at + kListingLasts;
     const bool fresh = unchanged && item.attributes && item.tick > node_->changed &&
-                       (!node || (item.tick > node->changed && node->handles == 0));
+                       (!node || (item.tick > node->changed && node->uses.handles() == 0));
     const bool ours = node && node->pending() && node->dir == node_->id && node->name == item.name;
     if (dots || (!fresh && !ours)) return nullptr;
     if (ours) {
-        node->lookups++;
+        node->uses.lookedUp();
     } else {
         node = vfs_.nodes.looked(item.inode, *item.attributes, node_->id, item.name);
         node->heardAt = item.at;
@@ -94,7 +94,7 @@ Task<> Listing::close() {
     auto turn = lock_.acquire();
     co_await turn;
     lock_.release();
-    node_->handles--;
+    node_->uses.close();
     vfs_.nodes.release(node_);
     co_return Ok{};
 }

@@ -21,7 +21,7 @@ public:
     // Gets an item and the offset behind it. False: it does not take the item, and wants no more.
     using Visit = std::function<bool(const Item&, u64 next)>;
 
-    Listing(Vfs& vfs, NodePtr dir) : vfs_(vfs), node_(std::move(dir)) { node_->handles++; }
+    Listing(Vfs& vfs, NodePtr dir) : vfs_(vfs), node_(std::move(dir)) { node_->uses.open(); }
     const NodePtr& node() const { return node_; }
     // Visits some items from `offset` on, "." and ".." included; none only at the end. `visit` outlives the call.
     Task<Result<>> read(u64 offset, bool attributes, const Visit& visit);

@@ -37,9 +37,9 @@ Task<Result<>> checkNames(Vfs& vfs, Call& call, NodePtr node, std::string target
 }
 
 Task<Result<>> checkNamesUnlessOpen(Vfs& vfs, Call& call, NodePtr node) {
-    if (node->exclusive && node->handles > 0) co_return Ok{}; // its maker fills it in: tar, rsync
+    if (node->exclusive && node->uses.handles() > 0) co_return Ok{}; // its maker fills it in: tar, rsync
     auto named = co_await checkNames(vfs, call, node);
-    if (named.code() != Code::Stale || node->handles == 0 || !call.hasOpen(*node)) co_return named;
+    if (named.code() != Code::Stale || node->uses.handles() == 0 || !call.hasOpen(*node)) co_return named;
     (void)call.repeated("");
     co_return Ok{};
 }
@@ -61,7 +61,7 @@ Task<Result<shard::Open::Reply>> openByName(Vfs& vfs, Call& call, NodePtr node) 
     if (repeated && (reply.code() == Code::Stale || reply.code() == Code::NotFound)) {
         reply = co_await vfs.client.metadata.open(node->id);
     }
-    // Gone since the kernel looked it up: it looks again, and finds what is there instead.
+    // It is gone since the front end looked it up, which then looks again, and finds what is there instead.
     if (!repeated && reply.code() == Code::NotFound) reply = stale(*node);
     if (!repeated && reply.code() == Code::Stale) call.refusedAsStale("");
     co_return reply;

@@ -11,12 +11,11 @@ namespace {
 
 Task<Result<>> publishIfOurs(Vfs& vfs, InodeId dir, std::string name) {
     // With durable=fsync, close() has not told the program that the commit failed. The file must not replace a good one.
-    if (const NodePtr known = vfs.nodes.hinted(dir, name); known && known->errors.incomplete.code != Code::Ok)
-        co_return known->errors.incomplete;
+    if (const NodePtr known = vfs.nodes.hinted(dir, name)) { CO_TRY_OK(known->errors.complete()); }
     const NodePtr ours = vfs.nodes.pending(dir, name);
     if (!ours) co_return Ok{};
     auto done = co_await vfs.commits.publish(ours);
-    if (!done) ours->errors.told = true;
+    if (!done) ours->errors.setTold(true);
     co_return done;
 }
 
@@ -40,7 +39,7 @@ Task<Result<>> moveName(Vfs& vfs, Move n) {
     if (replaced && replaced->directory() && !flags.exchange && vfs.nodes.anyPendingIn(replaced->id))
         co_return Error(Code::NotEmpty, n.to);
     if (replaced && replaced->directory()) co_await vfs.directoryHolds.settle(replaced->id);
-    flags.hold = replaced && replaced->handles > 0;
+    flags.hold = replaced && replaced->uses.handles() > 0;
     InodeId expected = moved ? moved->id : InodeId{};
     auto done = co_await metadata.rename(n.from_dir->id, n.from, n.to_dir->id, n.to, expected, flags);
     if (done.code() == Code::NotFound && moved) { // the hint was out of date
@@ -54,7 +53,7 @@ Task<Result<>> moveName(Vfs& vfs, Move n) {
     if (!done->none())
         if (const NodePtr gone = vfs.nodes.find(*done)) vfs.names.removed(gone);
     if (flags.exchange) vfs.nodes.unhint(n.to_dir->id, n.to);
-    // As the kernel does it, too: were this another file by now, its names are checked before it is used.
+    // The front end does the same. If this is another file by now, its names are checked before it is used.
     if (moved && vfs.nodes.hinted(n.from_dir->id, n.from) == moved) {
         vfs.nodes.unhint(n.from_dir->id, n.from);
         vfs.nodes.hint(moved, n.to_dir->id, n.to);
@@ -73,8 +72,7 @@ Task<Result<>> moveLeavingWhiteout(Vfs& vfs, Move names) {
     CO_TRY_OK(co_await publishIfOurs(vfs, names.from_dir->id, names.from));
     CO_TRY_OK(co_await whiteout.prepare(names.to_dir, names.to, names.from, names.flags));
     auto moved = co_await moveName(vfs, std::move(names));
-    auto done = co_await whiteout.finish(moved);
-    co_return done;
+    co_return co_await whiteout.finish(moved);
 }
 
 } // namespace
@@ -97,7 +95,7 @@ Task<Result<NodePtr>> Names::lookup(NodePtr dir, std::string name) {
             co_return node;
         }
     }
-    node->lookups++;
+    node->uses.lookedUp();
     co_return node;
 }
 
@@ -129,14 +127,14 @@ Task<Result<NodePtr>> Names::make(const Call& call, NodePtr dir, NewName wanted)
 
 Task<Result<NodePtr>> Names::link(Call& call, NodePtr node, NodePtr dir, std::string name) {
     CO_TRY_OK(co_await vfs_.closes.earlierSucceeded());
-    if (node->errors.incomplete.code != Code::Ok) co_return node->errors.incomplete;
+    CO_TRY_OK(node->errors.complete());
     if (vfs_.nodes.pending(dir->id, name)) co_return Error(Code::Exists, name);
     if (node->nameless()) {
         CO_TRY_OK(co_await giveName(node, dir->id, name));
     } else {
         if (node->pending()) { // a name of ours becomes everybody's first
             const auto done = co_await vfs_.commits.publish(node);
-            if (!done) node->errors.told = true;
+            if (!done) node->errors.setTold(true);
             CO_TRY_OK(done);
         }
         if (node->dropped()) co_return Error(Code::NotFound, node->name);
@@ -146,7 +144,7 @@ Task<Result<NodePtr>> Names::link(Call& call, NodePtr node, NodePtr dir, std::st
         vfs_.attributes.changed(node);
         vfs_.attributes.changed(dir);
     }
-    node->lookups++;
+    node->uses.lookedUp();
     vfs_.nodes.hint(node, dir->id, name);
     co_return node;
 }
@@ -168,14 +166,13 @@ Task<Result<>> Names::unlink(const Call& call, NodePtr dir, std::string name) {
             co_return Ok{};
         }
     }
-    const auto copied = co_await vfs_.closes.earlierSucceeded(); // this may be the original of a copy
-    if (!copied) co_return copied.error();
+    CO_TRY_OK(co_await vfs_.closes.earlierSucceeded()); // this may be the original of a copy
     const NodePtr known = vfs_.nodes.hinted(dir->id, name);
-    const bool hold = known && known->handles > 0;
+    const bool hold = known && known->uses.handles() > 0;
     const InodeId whatever;
     const Remover remover = vfs_.front.remover(vfs_.client, call.pid());
     auto gone = co_await vfs_.client.metadata.unlinkEntry(dir->id, name, whatever, hold, remover);
-    // The kernel asks for the attributes of the directory before the next unlink. Under a lease, the reply has no time.
+    // A front end may ask for the attributes of the directory before the next unlink. Under a lease, the reply has no time.
     if (gone && gone->until != Wall{}) vfs_.attributes.newIn(dir->id, gone->until);
     else vfs_.attributes.changed(dir);
     CO_TRY_OK(gone);
@@ -188,9 +185,8 @@ Task<Result<>> Names::rmdir(const Call& call, NodePtr dir, std::string name) {
     co_await vfs_.closes.earlier();
     NodePtr victim = vfs_.nodes.hinted(dir->id, name);
     if (!victim || !victim->directory()) {
-        auto found = co_await vfs_.client.metadata.lookup(dir->id, name);
-        if (!found) co_return found.error();
-        victim = vfs_.nodes.find(found->inode);
+        CO_TRY(const client::Entry found, co_await vfs_.client.metadata.lookup(dir->id, name));
+        victim = vfs_.nodes.find(found.inode);
     }
     if (victim && vfs_.nodes.anyPendingIn(victim->id)) co_return Error(Code::NotEmpty, name);
     if (victim) co_await vfs_.directoryHolds.settle(victim->id);
@@ -215,7 +211,7 @@ Task<Result<>> Names::rename(Move move) {
 Task<Result<>> Names::sync(NodePtr dir) {
     co_await vfs_.closes.earlier();
     auto done = co_await vfs_.commits.publishNames(dir->id);
-    if (dir->errors.lostBytes.code != Code::Ok) done = std::exchange(dir->errors.lostBytes, Error());
+    CO_TRY_OK(dir->errors.takeLoss());
     co_return done;
 }
 
@@ -224,7 +220,7 @@ NodePtr Names::made(InodeId dir, const std::string& name, const Attributes& attr
     vfs_.attributes.changed(node);
     if (node->directory()) vfs_.attributes.changedDir(dir);
     else vfs_.attributes.newIn(dir, attributes.birth);
-    // If the coordinator has made it, its shard does not know that this mount has seen it.
+    // If the coordinator has made it, its shard does not know that this client has seen it.
     if (node->directory() && !(node->id.counter() & InodeId::kByShard)) return node;
     node->heardAt = vfs_.clock.now().value;
     if (!has_acls) node->bareUntil = node->heardAt + static_cast<u64>(vfs_.options.attr_timeout * kSecond);
@@ -234,59 +230,50 @@ NodePtr Names::made(InodeId dir, const std::string& name, const Attributes& attr
 Task<Result<NodePtr>> Names::makeOurs(NodePtr dir, std::string name, u32 mode, client::Owner owner, bool truncating) {
     CO_TRY(client::NewId id, co_await vfs_.client.metadata.reservations().take(dir->id.shard()));
     if (const NodePtr first = vfs_.nodes.pending(dir->id, name)) { // Another call has made it meanwhile.
-        first->lookups++;
+        first->uses.lookedUp();
         co_return first;
     }
-    const InodeId inode = id.inode(InodeType::kFile);
-    Attributes a;
-    a.inode = inode;
-    a.mode = S_IFREG | mode;
-    a.uid = owner.uid;
-    a.gid = owner.gid;
-    a.nlink = 1;
-    a.atime = a.mtime = a.ctime = a.birth = vfs_.now();
-    const NodePtr node = vfs_.nodes.looked(inode, a, dir->id, name);
-    node->state = Node::State::kNew;
+    const NodePtr node = newFile(std::move(id), mode, owner, true);
+    vfs_.nodes.hint(node, dir->id, name);
     node->draft.truncating = truncating;
-    node->draft.newId = std::move(id);
     node->draft.above = vfs_.nodes.upFrom(dir->id);
     vfs_.nodes.addPending(node);
     vfs_.directoryHolds.created(node);
-    vfs_.commits.contentOf(node);
-    vfs_.attributes.changed(node);
     vfs_.attributes.changedHere(dir);
     co_return node;
 }
 
 Task<Result<NodePtr>> Names::makeNameless(NodePtr dir, u32 mode, client::Owner owner) {
     CO_TRY(client::NewId id, co_await vfs_.client.metadata.reservations().take(dir->id.shard()));
+    const NodePtr node = newFile(std::move(id), mode, owner, false);
+    node->dir = dir->id; // whose policy it has
+    node->name = "(a file without a name)";
+    co_return node;
+}
+
+NodePtr Names::newFile(client::NewId id, u32 mode, client::Owner owner, bool named) {
     const NodePtr node = vfs_.nodes.of(Nodes::inoOf(id.inode(InodeType::kFile)));
-    node->lookups++;
+    node->uses.lookedUp();
+    node->create(std::move(id), named);
     Attributes& a = node->attributes;
     a.mode = S_IFREG | mode;
     a.uid = owner.uid;
     a.gid = owner.gid;
+    a.nlink = named ? 1 : 0;
     a.atime = a.mtime = a.ctime = a.birth = vfs_.now();
-    node->dir = dir->id; // whose policy it has
-    node->name = "(a file without a name)";
-    node->state = Node::State::kNameless;
-    node->draft.newId = std::move(id);
     vfs_.commits.contentOf(node);
     vfs_.attributes.changed(node);
-    co_return node;
+    return node;
 }
 
 Task<Result<>> Names::giveName(NodePtr node, InodeId dir, std::string name) {
     Locked locked = co_await lock(node);
     if (node->dropped()) co_return Error(Code::NotFound, "the file was closed before it got a name");
     if (!node->nameless()) co_return Error(Code::Conflict, "another thread gives it a name at the same time");
-    if (dir.shard() != node->dir.shard()) { // whose ids it has
-        node->content->resetStream();
-        node->draft.contentUsed = true;
-    }
+    if (dir.shard() != node->dir.shard()) node->restartUpload(); // It has ids of the other shard.
     node->dir = dir;
     node->name = std::move(name);
-    node->state = Node::State::kLinking;
+    node->beginLink();
     node->attributes.nlink = 1;
     vfs_.nodes.addPending(node);
     auto done = co_await vfs_.commits.publishLocked(node);
@@ -296,9 +283,9 @@ Task<Result<>> Names::giveName(NodePtr node, InodeId dir, std::string name) {
         co_return Ok{};
     }
     vfs_.nodes.removeName(node);
-    node->state = Node::State::kNameless;
+    node->failLink();
     node->attributes.nlink = 0;
-    node->errors.failed = Error();
+    node->errors.forgetFailure();
     co_return done;
 }
 
@@ -333,16 +320,16 @@ void Names::removed(const NodePtr& node) {
     if (node->attributes.nlink > 0) return;
     vfs_.space.releaseIfRemoved(*node);
     vfs_.nodes.unhint(node);
-    if (node->handles > 0) node->held = true;
+    if (node->uses.handles() > 0 && !node->holdDue) node->holdDue = 0; // The request that removed it has held it.
 }
 
 void Names::drop(const NodePtr& node) {
-    vfs_.nodes.removePending(node);
+    node->drop();
+    vfs_.nodes.removeName(node);
     vfs_.nodes.unhint(node);
     vfs_.directoryHolds.left(node->dir);
     vfs_.attributes.changedDir(node->dir);
     vfs_.attributes.changed(node);
-    node->state = Node::State::kDropped;
     node->attributes.nlink = 0;
     if (node->content) node->content->resetStream();
     vfs_.nodes.release(node);

@@ -51,6 +51,7 @@ public:
     void drop(const NodePtr& node);
 
 private:
+    NodePtr newFile(client::NewId id, u32 mode, client::Owner owner, bool named);
     Task<Result<>> giveName(NodePtr node, InodeId dir, std::string name);
 
     Vfs& vfs_;

@@ -6,36 +6,37 @@
 
 namespace skua::vfs {
 
-void Nodes::heard(Node& node, const Attributes& now) {
-    Attributes& attributes = node.attributes;
-    const shard::SetAttr& deferred = node.deferred;
-    if (attributes.ctime != Wall{} && attributes.size != now.size) front_.sizeChanged(node);
-    attributes = now;
-    if (node.content && node.content->heard(now)) front_.bytesChanged(node);
-    if (deferred.mode) attributes.mode = (attributes.mode & S_IFMT) | *deferred.mode;
-    if (deferred.uid) attributes.uid = *deferred.uid;
-    if (deferred.gid) attributes.gid = *deferred.gid;
-    if (deferred.atime) attributes.atime = *deferred.atime;
-    if (deferred.mtime) attributes.mtime = *deferred.mtime;
+void Node::move(bool allowed, State to) {
+    CHECK(allowed);
+    state_ = to;
+    if (pending()) return;
+    draft.above = {};
+    draft.newId = client::NewId(); // its reservation is kept as long as somebody has an id of it
+}
+
+void Node::create(client::NewId ids, bool named) {
+    move(!oursAlone(), named ? State::kNew : State::kNameless);
+    draft.newId = std::move(ids);
+}
+
+void Node::restartUpload() {
+    if (content) content->resetStream();
+    draft.contentUsed = true;
 }
 
 Wall Node::ctime() const {
-    return std::max({attributes.ctime, deferred.ctime, content && content->dirty() ? content->changedAt() : Wall{}});
+    return std::max({attributes.ctime, deferred.request().ctime, content && content->dirty() ? content->changedAt() : Wall{}});
 }
 
-Result<> Node::setXattr(const std::string& key, const std::string& value) {
-    if (key.size() > kMaxXattrName) return Error(Code::NameTooLong, key);
-    std::size_t all = key.size() + value.size();
-    for (const shard::Xattr& x : xattrs)
-        if (x.name != key) all += x.name.size() + x.value.value.size();
-    if (all > kMaxXattrs) return Error(Code::NoSpace, "extended attributes have at most 4 KiB together");
-    std::erase_if(xattrs, [&](const shard::Xattr& x) { return x.name == key; });
-    xattrs.push_back({key, {value}});
-    return Ok{};
+void Nodes::heard(Node& node, const Attributes& now) {
+    if (node.attributes.ctime != Wall{} && node.attributes.size != now.size) front_.sizeChanged(node);
+    node.attributes = now;
+    if (node.content && node.content->heard(now)) front_.bytesChanged(node);
+    node.deferred.showIn(node.attributes);
 }
 
 namespace {
-constexpr u64 kLate = kSecond; // an answer may reach the kernel's cache later than we gave it
+constexpr u64 kLate = kSecond; // an answer may reach the cache of the front end later than it was given
 }
 
 Task<> acquireToDiscard(NodePtr node) {
@@ -47,13 +48,7 @@ Task<> acquireToDiscard(NodePtr node) {
 }
 
 Nodes::Nodes(Clock& clock, Front& front, u64 keeps_ns) : clock_(clock), front_(front), keeps_(keeps_ns + kLate) {
-    auto root = front_.newNode();
-    root->ino = 1;
-    root->id = kRoot;
-    root->lookups = 1; // for ever
-    root->attributes.inode = kRoot;
-    root->attributes.mode = S_IFDIR | 0755;
-    nodes_[1] = root;
+    of(1)->attributes.mode = S_IFDIR | 0755; // The root is never released.
 }
 
 NodePtr Nodes::of(u64 ino) {
@@ -87,7 +82,7 @@ NodePtr Nodes::find(InodeId id) {
 
 NodePtr Nodes::looked(InodeId id, const Attributes& attributes, InodeId dir, const std::string& name) {
     NodePtr node = of(numberOf(id));
-    node->lookups++;
+    node->uses.lookedUp();
     if (!node->pending()) heard(*node, attributes);
     hint(node, dir, name);
     return node;
@@ -97,16 +92,16 @@ void Nodes::forget(u64 ino, u64 lookups) {
     auto it = nodes_.find(ino);
     if (it == nodes_.end()) return;
     const NodePtr node = it->second;
-    node->lookups -= std::min(node->lookups, lookups);
+    node->uses.forget(lookups);
     release(node);
 }
 
 void Nodes::release(const NodePtr& node) {
-    if (node->lookups > 0 || node->handles > 0 || node->pending() || node->ino == 1) return;
-    if (node->content && node->content->dirty() && !node->dropped()) return;
-    if (node->anyDeferred()) return;
-    const Error& untold = node->directory() ? node->errors.lostBytes : node->errors.incomplete;
-    if (untold.code != Code::Ok && node->attributes.nlink > 0) return;
+    if (node->uses.any() || node->pending() || node->ino == 1) return;
+    if (node->dirty() && !node->dropped()) return;
+    if (node->deferred.any()) return;
+    const Result<>& untold = node->directory() ? node->errors.kept() : node->errors.complete();
+    if (!untold && node->attributes.nlink > 0) return;
     unhint(node);
     if (const auto other = renumbered_.find(node->id); other != renumbered_.end() && other->second == node->ino)
         renumbered_.erase(other);
@@ -114,19 +109,19 @@ void Nodes::release(const NodePtr& node) {
     if (it != nodes_.end() && it->second == node) nodes_.erase(it);
 }
 
-// Another node that had the name keeps it in `used`: until the kernel has taken in what it was told now, other threads
-// may still come to that one.
+// Another node that had the name keeps it in `used_`: until the front end has taken in what it was told now, other
+// threads may still come to that one.
 void Nodes::hint(const NodePtr& node, InodeId dir, const std::string& name) {
     const u64 now = clock_.now().value;
     const Name at{dir, name};
-    auto& used = node->used;
+    auto& used = node->used_;
     std::erase_if(used, [&](const Node::Used& u) {
         const bool gone = u.until <= now || u.name == at;
         if (gone) forgetHint(u.name, *node);
         return gone;
     });
     if (used.size() == kMostUsed) {
-        node->usesMoreUntil = std::max(node->usesMoreUntil, used.front().until);
+        node->usesMoreUntil_ = std::max(node->usesMoreUntil_, used.front().until);
         forgetHint(used.front().name, *node);
         used.erase(used.begin());
     }
@@ -144,13 +139,13 @@ void Nodes::forgetHint(const Name& name, const Node& node) {
 void Nodes::unhint(InodeId dir, const std::string& name) {
     const NodePtr node = hinted(dir, name);
     if (!node) return;
-    std::erase_if(node->used, [&](const Node::Used& u) { return u.name == Name{dir, name}; });
+    std::erase_if(node->used_, [&](const Node::Used& u) { return u.name == Name{dir, name}; });
     forgetHint({dir, name}, *node);
 }
 
 void Nodes::unhint(const NodePtr& node) {
-    for (const Node::Used& u : node->used) forgetHint(u.name, *node);
-    node->used.clear();
+    for (const Node::Used& u : node->used_) forgetHint(u.name, *node);
+    node->used_.clear();
 }
 
 NodePtr Nodes::hinted(InodeId dir, const std::string& name) {
@@ -160,9 +155,9 @@ NodePtr Nodes::hinted(InodeId dir, const std::string& name) {
 
 std::optional<std::vector<Name>> Nodes::usableNames(const Node& node) {
     const u64 now = clock_.now().value;
-    if (now < node.usesMoreUntil) return std::nullopt;
+    if (now < node.usesMoreUntil_) return std::nullopt;
     std::vector<Name> names;
-    for (const Node::Used& u : node.used)
+    for (const Node::Used& u : node.used_)
         if (u.until > now) names.push_back(u.name);
     return names;
 }
@@ -180,13 +175,6 @@ void Nodes::addPending(const NodePtr& node) {
 void Nodes::removeName(const NodePtr& node) {
     auto it = pending_.find({node->dir, node->name});
     if (it != pending_.end() && it->second == node) pending_.erase(it);
-}
-
-void Nodes::removePending(const NodePtr& node) {
-    removeName(node);
-    node->state = Node::State::kStored;
-    node->draft.above = {};
-    node->draft.newId = client::NewId(); // its reservation is kept as long as somebody has an id of it
 }
 
 std::vector<NodePtr> Nodes::pendingIn(InodeId dir) {

@@ -14,6 +14,7 @@
 #include <vector>
 #include "client/vfs/commit/content.h"
 #include "client/vfs/locks/locks.h"
+#include "client/vfs/node_parts.h"
 #include "core/async/sync.h"
 
 namespace skua::vfs {
@@ -26,75 +27,86 @@ struct Name {
 
 class Front;
 
-//   kNew ─────────── commit ────────────► kStored
-//   kNameless ─ link ─► kLinking ─ commit ─► kStored; if the commit fails, kNameless again
-//   kNew, kNameless ─ removed, or closed without a commit ─► kDropped
-struct Node {
-    enum class State : u8 { kStored, kNew, kNameless, kLinking, kDropped } state{};
-    u64 ino = 0; // what programs see
-    InodeId id;  // the servers'; another one if a name of ours turned out to be taken
-    u64 lookups = 0;
-    u32 handles = 0; // open files and directories
-    u32 direct = 0;  // of them: whose reads and writes bypass the front end's cache
-
-    InodeId dir; // hint: where it is, as what
-    std::string name;
+// Node: one inode. Its life changes only through these methods, and any other order ends the process:
+//
+//   kStored ─ create() ─► kNew ──────────────────────────────► stored() ─► kStored
+//                    └──► kNameless ─ beginLink() ─► kLinking ─► stored() ─► kStored, or failLink() ─► kNameless
+//   kNew, kNameless ─ drop() ─► kDropped: it was removed, or closed without a commit
+class Node {
+public:
     struct Used {
         Name name;
         u64 until = 0;
     };
-    std::vector<Used> used; // names by which the front end may come to it without asking, and until when
-    u64 usesMoreUntil = 0;  // there are further ones
-
-    Attributes attributes; // last heard, or ours while pending()
-    u64 heardAt = 0;       // when `attributes` were the servers'; 0: they may be others by now
-    u64 bareUntil = 0;     // it was made here, and until then it is taken to have no xattrs
-    u64 changed = 0;       // Nodes::tick() of the last change made here: of attributes, of names in it
     struct Acls {
         std::string access, defaults; // empty: none
         u64 until = 0, changes = 0;   // how long they are trusted; how often this client has changed them
         bool any() const { return !access.empty() || !defaults.empty(); }
-    } acls;
-
+    };
     struct Draft { // what the first commit of a pending node needs
         client::NewId newId;
         bool contentUsed = false;                 // newId's content went into a commit that failed
         bool truncating = false;                  // made with O_TRUNC
         bool rehomed = false;                     // its directory was removed, and it has moved to another (commit/new_home.h)
         std::vector<std::shared_ptr<Node>> above; // the directories of its path, kept for the same case
-    } draft;
-    std::vector<shard::Xattr> xattrs; // while oursAlone()
-    bool exclusive = false;           // made here with O_EXCL and open since: what fchmod and others say goes with the content
-    shard::SetAttr deferred;          // exclusive: that, until it is committed; any file: the ctime of its commit
+    };
+
+    void create(client::NewId ids, bool named);
+    void beginLink() { move(nameless(), State::kLinking); }
+    void failLink() { move(linking(), State::kNameless); }
+    void stored() { move(state_ == State::kNew || linking(), State::kStored); }
+    void drop() { move(state_ == State::kNew || nameless(), State::kDropped); }
+    // Gives up what was sent of the content. The next commit sends it again, under another id.
+    void restartUpload();
+
+    bool oursAlone() const { return state_ != State::kStored; } // no server knows it
+    bool pending() const { return oursAlone() && !dropped(); }  // it may still be committed
+    bool nameless() const { return state_ == State::kNameless; }
+    bool linking() const { return state_ == State::kLinking; }
+    bool dropped() const { return state_ == State::kDropped; }
+    bool directory() const { return id.isDirectory(); }
+    bool dirty() const { return content && content->dirty(); }
+    // It has a name, bytes or attributes that the servers are to get.
+    bool uncommitted() const { return !dropped() && !nameless() && (pending() || deferred.any() || dirty()); }
+    Wall ctime() const; // as programs here see it
+    // The names by which the front end may come to it without asking, and until when.
+    const std::vector<Used>& usedNames() const { return used_; }
+
+    u64 ino = 0; // what programs see
+    InodeId id;  // the servers'; another one if a name of ours turned out to be taken
+    InodeId dir; // hint: where it is, as what
+    std::string name;
+    Uses uses;
+
+    // attributes.h and xattrs.h keep these up to date.
+    Attributes attributes; // last heard, or ours while pending()
+    u64 heardAt = 0;       // when `attributes` were the servers'; 0: they may have changed since
+    u64 bareUntil = 0;     // it was made here, and until then it is taken to have no xattrs
+    u64 changed = 0;       // Nodes::tick() of the last change made here: of attributes, of names in it
+    Acls acls;
+
+    // commit/commits.h takes these to the servers.
+    Draft draft;
+    OwnXattrs xattrs;       // while oursAlone()
+    bool exclusive = false; // made here with O_EXCL and open since: fchmod() and the like are deferred
+    Deferred deferred;
     std::shared_ptr<Content> content; // regular files that are open, or not committed yet
-    bool held = false;                // the shard was asked to keep it
-    u64 holdDue = 0;                  // when to ask it again
-    struct Errors {
-        Error failed;      // the last commit's; told by close and fsync
-        bool told = false; // somebody heard of it
-        Error lostBytes;   // changes were given up since it was opened: every fsync() and close() says so
-        Error incomplete;  // a commit failed after close() had returned: fsync(), rename() and link() fail until it is rewritten
-    } errors;
+    std::optional<u64> holdDue;       // when to ask the shard again to keep the open file; none: it was never asked
+    Errors errors;
 
     std::shared_ptr<LocksOfFile> locks; // null: nobody has asked for any since it was opened
     u32 locking = 0;                    // requests for locks that are under way
     u32 discarders = 0;                 // requests that wait for the lock in order to remove or replace the content
-    Semaphore lock{1};                  // who changes or commits content, or a pending one's attributes
+    Semaphore lock{1};                  // held while content, or a pending node's attributes, are changed or committed
 
-    bool oursAlone() const { return state != State::kStored; } // no server knows it
-    bool pending() const { return oursAlone() && !dropped(); } // it may still be committed
-    bool nameless() const { return state == State::kNameless; }
-    bool linking() const { return state == State::kLinking; }
-    bool dropped() const { return state == State::kDropped; }
-    bool directory() const { return id.isDirectory(); }
-    bool anyDeferred() const { return deferred.mode || deferred.uid || deferred.gid || deferred.atime || deferred.mtime; }
-    // It has a name, bytes or attributes that the servers are to get.
-    bool uncommitted() const {
-        return !dropped() && !nameless() && (pending() || anyDeferred() || (content && content->dirty()));
-    }
-    Wall ctime() const; // as programs here see it
-    // Of a pending node. NoSpace: all of them together would be too long.
-    Result<> setXattr(const std::string& name, const std::string& value);
+private:
+    friend class Nodes; // It keeps `used_` in step with its table of names.
+    enum class State : u8 { kStored, kNew, kNameless, kLinking, kDropped };
+    void move(bool allowed, State to);
+
+    State state_{};
+    std::vector<Used> used_;
+    u64 usesMoreUntil_ = 0; // there are further names
 };
 using NodePtr = std::shared_ptr<Node>;
 
@@ -127,18 +139,18 @@ class Nodes {
 public:
     static constexpr std::size_t kMostUsed = 8; // of a file with many links
 
-    // `keeps_ns`: how long the kernel uses a name without asking.
+    // `keeps_ns`: how long the front end uses a name without asking.
     Nodes(Clock& clock, Front& front, u64 keeps_ns);
     static u64 inoOf(InodeId id) { return id == kRoot ? 1 : id.value; }
     static InodeId idOf(u64 ino) { return ino == 1 ? kRoot : InodeId{ino}; }
 
-    // Of a request; made if it is not there (the kernel knows more than we after a lost reply).
+    // Of a request; made if it is not there (after a lost reply, the front end knows more than the library).
     NodePtr of(u64 ino);
     NodePtr find(InodeId id); // null: not known
-    // It has got another id: a name of ours was taken, or its ids came too late. The kernel keeps its number, also when it looks
-    // the file up again, unless it knows the other inode already.
+    // It has got another id: a name of ours was taken, or its ids came too late. The front end keeps its number, also when it
+    // looks the file up again, unless it knows the other inode already.
     void changeId(const NodePtr& node, InodeId id);
-    // One lookup of the kernel's more.
+    // Counts one more lookup by the front end.
     NodePtr looked(InodeId id, const Attributes& attributes, InodeId dir, const std::string& name);
     // Takes over what the servers say, under what they do not know yet.
     void heard(Node& node, const Attributes& now);
@@ -147,17 +159,16 @@ public:
     void release(const NodePtr& node);
 
     // --- names -----------------------------------------------------------------------------------------
-    // The kernel hears now that `name` is this node.
+    // The front end hears now that `name` is this node.
     void hint(const NodePtr& node, InodeId dir, const std::string& name);
     NodePtr hinted(InodeId dir, const std::string& name); // null: not known; may be out of date
-    void unhint(InodeId dir, const std::string& name);    // a name that was removed here: the kernel forgets it
+    void unhint(InodeId dir, const std::string& name);    // a name that was removed here: the front end forgets it
     void unhint(const NodePtr& node);                     // all its names
-    // By which the kernel may come to it without asking. None: there are too many of them.
+    // By which the front end may come to it without asking. None: there are too many of them.
     std::optional<std::vector<Name>> usableNames(const Node& node);
     NodePtr pending(InodeId dir, const std::string& name); // null: none
     void addPending(const NodePtr& node);
-    void removePending(const NodePtr& node);
-    void removeName(const NodePtr& node); // it stays pending, without one
+    void removeName(const NodePtr& node); // from the pending ones; its state stays
     std::vector<NodePtr> pendingIn(InodeId dir);
     bool anyPendingIn(InodeId dir);
     // The directory and those above it, as far as they are known, without the root.

@@ -162,7 +162,7 @@ void SpaceAccount::release(const Node& node, u64 from, u64 to) {
 }
 
 void SpaceAccount::releaseIfRemoved(const Node& node) {
-    if (node.attributes.nlink == 0 && node.handles == 0) release(node, 0);
+    if (node.attributes.nlink == 0 && node.uses.handles() == 0) release(node, 0);
 }
 
 Task<> SpaceAccount::releaseRemovedByOthers() {
@@ -173,7 +173,7 @@ Task<> SpaceAccount::releaseRemovedByOthers() {
         std::vector<NodePtr> nodes;
         std::vector<InodeId> inodes;
         for (const auto& [_, promise] : promises_) {
-            if (promise.node->pending() || promise.node->handles > 0) continue;
+            if (promise.node->pending() || promise.node->uses.handles() > 0) continue;
             nodes.push_back(promise.node);
             inodes.push_back(promise.node->id);
         }

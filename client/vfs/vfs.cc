@@ -80,7 +80,7 @@ Task<> Vfs::finish(std::shared_ptr<Event> done) {
 void Vfs::locksLost(const std::vector<InodeId>& inodes) {
     std::set<InodeId> written;
     for (const NodePtr& node : nodes.all())
-        if (node->content && node->content->dirty()) written.insert(node->id);
+        if (node->dirty()) written.insert(node->id);
     // What was written under them is refused when it is committed (publishLocked).
     for (const InodeId inode : inodes)
         if (!written.contains(inode)) client.metadata.locks().gaveUp(inode);

@@ -39,10 +39,7 @@ Task<Result<>> Whiteout::prepare(NodePtr to_dir, std::string to, std::string& fr
     to_ = std::move(to);
     CO_TRY(const client::Entry entry, co_await vfs_.client.metadata.lookup(dir_->id, name_));
     moved_ = entry.inode;
-    if (moved_.isDirectory()) {
-        auto done = co_await prepareDirectory(flags);
-        co_return done;
-    }
+    if (moved_.isDirectory()) co_return co_await prepareDirectory(flags);
     CO_TRY(whiteout_, co_await make(dir_, kHiddenWhiteout + toHex(moved_.value)));
     const std::string link = kHiddenLink + toHex(moved_.value);
     auto linked = co_await vfs_.client.metadata.link(moved_, dir_->id, link);

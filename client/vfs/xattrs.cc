@@ -17,8 +17,8 @@ std::string& placeOf(Node::Acls& acls, const std::string& name) { return name ==
 
 Task<Result<Node::Acls>> aclsOf(Vfs& vfs, NodePtr node) {
     Node::Acls acls;
-    if (node->pending() || node->dropped()) {
-        for (const shard::Xattr& xattr : node->xattrs)
+    if (node->oursAlone()) {
+        for (const shard::Xattr& xattr : node->xattrs.all())
             if (isAcl(xattr.name)) placeOf(acls, xattr.name) = xattr.value.value;
         co_return acls;
     }
@@ -40,9 +40,9 @@ Task<Result<Node::Acls>> aclsOf(Vfs& vfs, NodePtr node) {
 }
 
 Task<Result<>> storeAcl(Vfs& vfs, NodePtr node, std::string name, std::string value) {
-    if (node->pending() || node->dropped()) {
-        if (!value.empty()) co_return node->setXattr(name, value);
-        std::erase_if(node->xattrs, [&](const shard::Xattr& xattr) { return xattr.name == name; });
+    if (node->oursAlone()) {
+        if (!value.empty()) co_return node->xattrs.set(name, value);
+        node->xattrs.remove(name);
         co_return Ok{};
     }
     Result<> done = Ok{};
@@ -68,8 +68,7 @@ Task<Result<>> setModeOf(Vfs& vfs, NodePtr node, u32 permissions, Caller caller)
     shard::SetAttr set;
     set.inode = node->id;
     set.mode = mode;
-    auto done = co_await vfs.attributes.set(node, set);
-    co_return done;
+    co_return co_await vfs.attributes.set(node, set);
 }
 
 Error malformedAcl() { return Error(Code::Invalid, "the access control list is malformed"); }
@@ -99,10 +98,6 @@ Task<Result<>> setAcl(Vfs& vfs, NodePtr node, std::string name, std::string valu
     co_return Ok{};
 }
 
-auto findOurs(Node& node, const std::string& name) {
-    return std::find_if(node.xattrs.begin(), node.xattrs.end(), [&](const shard::Xattr& x) { return x.name == name; });
-}
-
 Result<> checkSupported(const Vfs& vfs, const std::string& name) {
     if (vfs.options.acl && isAcl(name)) return Ok{};
     if (!name.starts_with("system.") && name != "security.selinux" && !name.starts_with("security.SMACK64")) return Ok{};
@@ -120,11 +115,11 @@ Task<Result<>> changeXattr(Vfs& vfs, Call& call, NodePtr node, std::string name,
         const std::string acl = value.value_or("");
         done = co_await setAcl(vfs, node, name, acl, call.caller());
     } else if (node->oursAlone()) {
-        const auto found = findOurs(*node, name);
-        if (found == node->xattrs.end() && (!value || (flags & XATTR_REPLACE))) co_return Error(Code::NoAttribute);
-        if (found != node->xattrs.end() && (flags & XATTR_CREATE)) co_return Error(Code::Exists, name);
-        if (value) done = node->setXattr(name, *value);
-        else node->xattrs.erase(found);
+        const std::string* found = node->xattrs.find(name);
+        if (!found && (!value || (flags & XATTR_REPLACE))) co_return Error(Code::NoAttribute);
+        if (found && (flags & XATTR_CREATE)) co_return Error(Code::Exists, name);
+        if (value) done = node->xattrs.set(name, *value);
+        else node->xattrs.remove(name);
     } else if (value) {
         shard::XattrMode mode = shard::XattrMode::kAny;
         if (flags & XATTR_CREATE) mode = shard::XattrMode::kCreate;
@@ -145,9 +140,9 @@ Task<Result<std::string>> getXattr(Vfs& vfs, NodePtr node, std::string name) {
     CO_TRY_OK(checkSupported(vfs, name));
     if (isAcl(name)) co_return co_await getAcl(vfs, node, name);
     if (node->oursAlone()) {
-        const auto found = findOurs(*node, name);
-        if (found == node->xattrs.end()) co_return Error(Code::NoAttribute);
-        co_return found->value.value;
+        const std::string* found = node->xattrs.find(name);
+        if (!found) co_return Error(Code::NoAttribute);
+        co_return *found;
     }
     // The kernel asks for security.capability before each chown, also of what was just made.
     if (vfs.clock.now().value < node->bareUntil) co_return Error(Code::NoAttribute);
@@ -157,7 +152,7 @@ Task<Result<std::string>> getXattr(Vfs& vfs, NodePtr node, std::string name) {
 Task<Result<std::vector<std::string>>> listXattr(Vfs& vfs, NodePtr node) {
     std::vector<std::string> names;
     if (node->oursAlone()) {
-        for (const auto& x : node->xattrs) names.push_back(x.name);
+        for (const auto& x : node->xattrs.all()) names.push_back(x.name);
         co_return names;
     }
     CO_TRY(names, co_await vfs.client.metadata.listXattr(node->id));

@@ -31,7 +31,7 @@ double Caches::attributeTimeout(Node& node) {
         if (now < kernel(node).sizeToldAt + kSizeSinksIn) return 0;
         kernel(node).resized = false;
     }
-    double seconds = node.pending() || node.dropped() ? mount_.options.attr_timeout : mount_.vfs.attributes.fresh(node);
+    double seconds = node.oursAlone() ? mount_.options.attr_timeout : mount_.vfs.attributes.fresh(node);
     if (node.locks) seconds = std::min(seconds, mount_.options.attr_timeout); // GETATTR also checks that they still hold
     if (seconds > 0)
         kernel(node).cachedUntil = std::max(kernel(node).cachedUntil, now + static_cast<u64>((seconds + 1) * kSecond));
@@ -48,7 +48,7 @@ double Caches::nameTimeout(const Node& node) const {
 
 void Caches::forgetAttributes(Node& node) {
     // The kernel may not have made the inode yet, unless it is open. Then the repeated notice has to try again.
-    if (node.handles > 0) kernel(node).cachedUntil = 0;
+    if (node.uses.handles() > 0) kernel(node).cachedUntil = 0;
     kernel(node).sizeToldAt = 0;
     // Its pages stay (a negative offset), so this waits for nobody.
     if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
@@ -78,7 +78,7 @@ Task<> Caches::raiseSize(NodePtr node) {
 
 Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
     // Direct handles use no pages, unless they are mapped.
-    if (!showsOther(*node, now) || (node->direct > 0 && kernel(node).editors == 0) || !mount_.dropPages) co_return Ok{};
+    if (!showsOther(*node, now) || (node->uses.direct() > 0 && kernel(node).editors == 0) || !mount_.dropPages) co_return Ok{};
     CO_TRY_OK(co_await mount_.dropPages(node->ino));
     kernel(node).cachedContent = now.content;
     kernel(node).cachedGeneration = now.generation;
@@ -87,8 +87,8 @@ Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
 }
 
 bool Caches::follows(const Node& node) const {
-    const bool pages = kernel(node).editors > 0 || node.handles > node.direct;
-    return pages && node.content && !node.pending() && !node.dropped() && mount_.dropPages;
+    const bool pages = kernel(node).editors > 0 || node.uses.handles() > node.uses.direct();
+    return pages && node.content && !node.oursAlone() && mount_.dropPages;
 }
 
 Task<> Caches::followAll(std::vector<NodePtr> nodes) {
@@ -121,15 +121,11 @@ Task<> Caches::dropOldPages(NodePtr node) {
     // Dropping pages makes the kernel ignore a new size that a read() is just asking for. If the file is only read, that is left
     // out while the size keeps changing, and if the kernel asks by itself: then it drops the pages, too.
     const bool yields = kernel(node).editors == 0 && kernel(node).resized;
-    if (yields && kernel(node).sizeToldAt == 0) {
-        Sleep quiet(mount_.clock, kBetweenFollows);
-        co_await quiet;
-    }
+    if (yields && kernel(node).sizeToldAt == 0) co_await sleepFor(mount_.clock, kBetweenFollows);
     if (!yields || (kernel(node).sizeToldAt == 0 && !kernel(node).followAgain)) (void)co_await showAnew(node, node->attributes);
     kernel(node).following.reset();
     round->set();
-    Sleep nap(mount_.clock, kBetweenFollows);
-    co_await nap;
+    co_await sleepFor(mount_.clock, kBetweenFollows);
     followed_.erase(listed);
     if (kernel(node).followAgain) follow(node);
     co_return Ok{};
@@ -190,7 +186,7 @@ Task<> Caches::awaitFollowed(NodePtr node, u64 until) {
 Task<> Caches::catchUp(NodePtr locked) {
     TaskGroup all;
     all.spawn(mount_.client.metadata.watches().catchUp());
-    for (const Node::Used& used : std::vector(locked->used))
+    for (const Node::Used& used : std::vector(locked->usedNames()))
         if (mount_.clock.now().value < used.until) all.spawn(removeIfStale(locked, used.name));
     (void)co_await all.all();
     const u64 until = mount_.clock.now().value + kKernelFollowsWithin, round = roundsBegun_ + !toExpire_.empty();
@@ -219,7 +215,7 @@ void Caches::changed(const Name& name, InodeId target) {
 void Caches::missed(ShardId shard) {
     const u64 now = mount_.clock.now().value;
     for (const NodePtr& node : mount_.nodes.all()) {
-        for (const Node::Used& used : node->used)
+        for (const Node::Used& used : node->usedNames())
             if (used.name.dir.shard() == shard && now < used.until) expire(used.name);
     }
 }

@@ -21,8 +21,8 @@ bool DirectoryChecks::quietSince(ShardId shard, u64 time) {
 
 // The kernel keeps only the latest name of a directory.
 bool DirectoryChecks::reachedByName(const Node& dir) {
-    return !dir.used.empty() && dir.used.back().name == Name{dir.dir, dir.name} &&
-           mount_.clock.now().value < dir.used.back().until;
+    return !dir.usedNames().empty() && dir.usedNames().back().name == Name{dir.dir, dir.name} &&
+           mount_.clock.now().value < dir.usedNames().back().until;
 }
 
 Task<> DirectoryChecks::confirmName(NodePtr dir, bool& moved) {

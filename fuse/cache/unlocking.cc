@@ -10,7 +10,7 @@ namespace {
 
 bool dueAtUnlock(const Mount& mount, const Node& node) {
     if (!node.content || node.content->stream() || (node.pending() && mount.options.drop_on_kill)) return false;
-    return node.pending() || node.content->dirty() || node.anyDeferred();
+    return node.pending() || node.content->dirty() || node.deferred.any();
 }
 
 // The other files that these processes have changed through a mapping.

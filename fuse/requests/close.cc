@@ -53,26 +53,26 @@ Task<Result<>> flush(Mount& mount, Request& request, FileHandle* handle, u64 own
     const NodePtr node = handle->node();
     const bool writes = handle->writes(), commit = handle->needsFlush() && commitsNow(mount, *handle, request.pid());
     handle->flushed = true;
-    Node::Errors& errors = node->errors;
+    vfs::Errors& errors = node->errors;
     Result<> done = Ok{};
     if (mayHaveLocks(mount.vfs, *node, LockKind::kRange, owner)) {
         // The first close() of a process ends its fcntl() locks on the file. What was written under them is there by then.
         co_await publishOrLeave(mount, node, owner, request.pid());
-        if (writes && errors.failed.code != Code::Ok && !errors.told) done = errors.failed;
-        if (writes && errors.lostBytes.code != Code::Ok) done = errors.lostBytes;
+        if (writes && errors.failed() && !errors.told()) done = errors.failure();
+        if (writes && !errors.kept()) done = errors.kept();
     } else if (commit && callers::killed(request.pid())) {
         co_await publishOrLeave(mount, node, std::nullopt, request.pid());
     } else {
         done = co_await handle->flush(request, commit);
     }
-    if (!done) errors.told = request.fail(done.error());
+    if (!done) errors.setTold(request.fail(done.error()));
     co_return Ok{};
 }
 
 Task<Result<>> fsync(Mount&, Request& request, FileHandle* handle) {
     const NodePtr node = handle->node();
     const auto done = co_await handle->sync(request);
-    if (!done) node->errors.told = request.fail(done.error());
+    if (!done) node->errors.setTold(request.fail(done.error()));
     co_return Ok{};
 }
 
@@ -85,7 +85,8 @@ void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
     FileHandle* handle = &handleOf(*fi);
     const NodePtr node = handle->node();
-    const bool drop = mount.options.drop_on_kill && node->pending() && node->handles == 1 && callers::killed(handle->opener());
+    const bool drop =
+        mount.options.drop_on_kill && node->pending() && node->uses.handles() == 1 && callers::killed(handle->opener());
     mount.vfs.accessTimes.closed(node, fi->flags);
     kernel(node).editors -= handle->edits();
     Task<> release = handle->release(drop);

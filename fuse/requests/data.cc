@@ -19,7 +19,7 @@ Task<Result<>> write(Mount&, Request& request, FileHandle* handle, vfs::File::Wr
     const NodePtr node = handle->node();
     const auto done = co_await handle->write(request, what);
     if (done) request.wrote(what.bytes.size());
-    else if (!request.fail(done.error()) && what.sync) node->errors.told = false;
+    else if (!request.fail(done.error()) && what.sync) node->errors.setTold(false);
     co_return Ok{};
 }
 

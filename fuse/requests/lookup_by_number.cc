@@ -15,7 +15,7 @@ Task<Result<Attributes>> find(Mount& mount, NodePtr node, bool parent) {
         found = co_await mount.client.metadata.getAttr(found->parent);
     }
     // Removed, though kept as a past version: a name is needed for that one.
-    if (found.code() == Code::NotFound || (found && found->nlink == 0 && node->handles == 0))
+    if (found.code() == Code::NotFound || (found && found->nlink == 0 && node->uses.handles() == 0))
         co_return Error(Code::Stale, "the file was removed");
     co_return found;
 }
@@ -34,7 +34,7 @@ Task<> lookup(Mount& mount, Request request, NodePtr node, bool parent) {
         mount.nodes.release(from);
         if (!node->pending() && node->changed < before) mount.vfs.attributes.heardNow(node, *found);
     }
-    node->lookups++;
+    node->uses.lookedUp();
     request.entry(node);
     co_return Ok{};
 }

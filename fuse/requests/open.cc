@@ -8,12 +8,12 @@ namespace {
 
 // Who only writes, and begins with nothing, needs no pages of the kernel's: they would be copied once more, and
 // push out what is read again. From then on everybody does without them, lest a page that was read while it was
-// being written goes stale; so it begins only when nobody has the file open. Counted in node->handles before.
+// being written goes stale; so it begins only when nobody has the file open. Counted in node->uses.handles() before.
 void handOut(Mount& mount, FileHandle& handle, fuse_file_info& fi, bool begins_empty) {
     const NodePtr& node = handle.node();
     handle.listed.emplace(mount.openFiles, handle.number(), handle);
-    const bool alone = node->handles == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
-    if (mount.directIo && (node->direct > 0 || alone)) handle.bypassCache();
+    const bool alone = node->uses.handles() == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
+    if (mount.directIo && (node->uses.direct() > 0 || alone)) handle.bypassCache();
     kernel(node).editors += handle.edits();
     const std::optional<u64> large = mount.options.direct_read;
     handle.uncached = mount.directIo && large && !handle.writes() && node->content->size() >= *large;
@@ -54,7 +54,7 @@ Task<Result<>> open(Mount& mount, Request& request, u64 ino, fuse_file_info fi) 
         (void)co_await waiting;
     }
     const bool keep = handle->cacheIsValid();
-    if (!keep && node->handles == 1 && (fi.flags & O_ACCMODE) != O_WRONLY) co_await mount.caches.raiseSize(node);
+    if (!keep && node->uses.handles() == 1 && (fi.flags & O_ACCMODE) != O_WRONLY) co_await mount.caches.raiseSize(node);
     if (keep) mount.vfs.accessTimes.openedWithPages(node, fi.flags);
     handOut(mount, *handle, fi, fi.flags & O_TRUNC);
     const bool taken = request.open(fi);

@@ -52,9 +52,8 @@ Task<Result<>> Commits::prepareStream(NodePtr node) {
     co_return Ok{};
 }
 
-Task<> Commits::feed(std::shared_ptr<Content> content, std::shared_ptr<Stream> stream) {
+Task<> Commits::feed([[maybe_unused]] std::shared_ptr<Content> keeps_the_bytes, std::shared_ptr<Stream> stream) {
     (void)co_await stream->feed();
-    (void)content; // whose bytes they were
     co_return Ok{};
 }
 
@@ -63,10 +62,7 @@ Task<> Commits::pour(NodePtr node) {
     if (!content || !content->noBase() || !content->dirty() || node->dropped()) co_return Ok{};
     if (content->stream() && content->stream()->lapsed()) { // what it sent can be read for a day yet, and is sent anew
         Locked locked = co_await lock(node);
-        if (content->stream() && content->stream()->lapsed()) {
-            content->resetStream();
-            node->draft.contentUsed = true;
-        }
+        if (content->stream() && content->stream()->lapsed()) { node->restartUpload(); }
     }
     if (!content->stream()) {
         if (content->overlay().contiguous(0, kBeginStream) < kBeginStream) co_return Ok{};
@@ -79,7 +75,7 @@ Task<> Commits::pour(NodePtr node) {
     // Who writes from the beginning to the end will not touch it again: its memory serves for what follows, and no
     // other is needed (memory that was never used costs as much as all the rest). Others may: it is kept.
     const u64 most = vfs_.options.dirty_mib << 20;
-    const bool once = (node->direct > 0 && stream->sequential()) || stream->copies();
+    const bool once = (node->uses.direct() > 0 && stream->sequential()) || stream->copies();
     const u64 enough = stream->copies() ? 1 : kLetGoAt; // where the copies were read from, they will be erased
     if (once ? stream->durable() >= enough : vfs_.memory.used() > most / 4 * 3) {
         Locked locked = co_await lock(node);
@@ -98,29 +94,27 @@ Task<> Commits::pour(NodePtr node) {
 Task<Result<>> Commits::publish(NodePtr node) {
     co_await vfs_.closes.earlier();
     Locked locked = co_await lock(node);
-    auto done = co_await publishLocked(node);
-    co_return done;
+    co_return co_await publishLocked(node);
 }
 
 Task<Result<>> Commits::makeDurable(NodePtr node) {
     CO_TRY_OK(co_await publish(node));
-    auto done = co_await vfs_.client.metadata.leases().settle(node->id.shard());
-    co_return done;
+    co_return co_await vfs_.client.metadata.leases().settle(node->id.shard());
 }
 
 // Other clients see the change only after the commit. With the time of the last write, an incremental backup that ran in between
 // would never copy it.
 void Commits::fixChangeTime(Node& node) {
-    if (!node.uncommitted() || node.deferred.ctime == node.ctime() || !vfs_.givesTimes()) return;
-    node.deferred.ctime = std::max(vfs_.now(), Wall{node.ctime().value + 1});
+    if (!node.uncommitted() || node.deferred.request().ctime == node.ctime() || !vfs_.givesTimes()) return;
+    node.deferred.setCtime(std::max(vfs_.now(), Wall{node.ctime().value + 1}));
 }
 
 Task<Result<>> Commits::publishLocked(NodePtr node) {
     if (!node->uncommitted()) co_return Ok{};
     const std::shared_ptr<Content> content = node->content;
     const Wall shown = node->ctime();
-    if (node->deferred.ctime == Wall{}) fixChangeTime(*node);
-    else node->deferred.ctime = shown;
+    if (node->deferred.request().ctime == Wall{}) fixChangeTime(*node);
+    else node->deferred.setCtime(shown);
     const bool was_pending = node->pending();
     const shard::Amount growth{growthOf(*node), node->pending()};
     Result<> done = Ok{};
@@ -129,35 +123,32 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
         if (node->pending()) {
             done = co_await commitFresh(node);
         } else {
-            if (content && content->dirty()) done = co_await commitExisting(node);
+            if (node->dirty()) done = co_await commitExisting(node);
             // What did not go with the content.
-            if (done && node->anyDeferred()) done = co_await commitAttributes(node);
+            if (done && node->deferred.any()) done = co_await commitAttributes(node);
         }
         // On a hard mount a commit stays unanswered only if this machine was cut off for minutes. A second one does no harm.
         if (done.code() != Code::OutcomeUnknown || !vfs_.client.services.hard() || attempt == kUnheard) break;
-        if (content) content->resetStream();
-        node->draft.contentUsed = true;
+        node->restartUpload();
     }
-    node->deferred.ctime = {};
+    node->deferred.setCtime({});
     vfs_.attributes.changedHere(node);
     if (node->ctime() != shown) vfs_.front.attributesChanged(*node);
     if (done) {
         if (node->attributes.nlink > 0)
             vfs_.client.metadata.quotas().used(vfs_.client.metadata.lastPolicyOf(node->dir).quota_root, growth);
-        node->errors.failed = Error();
+        node->errors.forgetFailure();
         if (content) giveBack(*content);
         if (was_pending) co_await vfs_.directoryHolds.settle(node->dir);
         co_return done;
     }
-    if (content) content->resetStream();
+    node->restartUpload();
     if (content && done.code() == Code::LockLost) { // others may have had the lock since, and written
         discard(node, done.error());
         vfs_.client.metadata.locks().gaveUp(node->id);
     }
     node->heardAt = 0;
-    node->draft.contentUsed = true;
-    node->errors.failed = done.error();
-    node->errors.told = false;
+    node->errors.commitFailed(done.error());
     log::warn("commit failed path={} error={}", vfs_.nodes.pathOf(node), done.error().message());
     co_return done;
 }
@@ -173,21 +164,27 @@ Task<Result<>> Commits::publishNames(InodeId dir) {
     co_return first ? settled : first;
 }
 
+// Sends the rest of a content without a base. Each time that it must begin anew counts as an attempt.
+Task<Result<Commits::Upload>> Commits::upload(NodePtr node, int& attempt) {
+    const std::shared_ptr<Content> content = node->content;
+    for (;; attempt++) {
+        CO_TRY_OK(co_await prepareStream(node));
+        const std::shared_ptr<Stream> stream = content->stream();
+        if (stream->lapsed() && beginAnew(node, Code::Expired, attempt)) continue;
+        if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
+        auto finished = co_await stream->finish(content->size());
+        if (beginAnew(node, finished.code(), attempt)) continue;
+        CO_TRY_OK(finished);
+        co_return Upload{std::move(*finished), stream->id().reservation()};
+    }
+}
+
 // Our name becomes everybody's.
 Task<Result<>> Commits::commitFresh(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     Result<> under_its_name = Ok{};
     for (int attempt = 0;; attempt++) {
-        CO_TRY_OK(co_await prepareStream(node));
-        const std::shared_ptr<Stream> stream = content->stream();
-        if (stream->lapsed() && attempt < kRenewals) {
-            renewIds(node, node->dir.shard());
-            continue;
-        }
-        if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
-        auto finished = co_await stream->finish(content->size());
-        if (beginAnew(node, finished.code(), attempt)) continue;
-        CO_TRY(shard::NewContent made, std::move(finished));
+        CO_TRY(Upload made, co_await upload(node, attempt));
         shard::CommitFile request;
         request.dir = node->dir;
         request.name = node->name;
@@ -199,16 +196,17 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
         request.gid = node->attributes.gid;
         request.atime = node->attributes.atime;
         request.mtime = content->mtime().value_or(node->attributes.mtime);
-        request.ctime = node->deferred.ctime;
+        request.ctime = node->deferred.request().ctime;
         if (request.ctime != Wall{}) request.birth = node->attributes.birth;
-        const client::Sent sent = content->sentAsHere(made.content, {});
-        request.content = std::move(made);
-        request.xattrs = node->xattrs;
+        const client::Sent sent = content->sentAsHere(made.content.content, {});
+        request.content = std::move(made.content);
+        request.xattrs = node->xattrs.all();
         auto reply = co_await vfs_.client.metadata.commitFile(std::move(request));
         if (reply.code() == Code::OutcomeUnknown) content->unheard(sent);
         if (reply) {
             committed(node, reply->attributes);
-            vfs_.nodes.removePending(node);
+            vfs_.nodes.removeName(node);
+            node->stored();
             vfs_.attributes.newIn(node->dir, reply->timeOfDirectory());
             if (!under_its_name) vfs_.directoryHolds.left(node->dir);
             co_return under_its_name;
@@ -229,13 +227,13 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
             vfs_.nodes.unhint(node);
             node->name = recoveredName(node->name, node->id);
             vfs_.nodes.addPending(node);
-            content->resetStream();
-            node->draft.contentUsed = true;
+            node->restartUpload();
             under_its_name = Error(there.isDirectory() ? Code::IsDirectory : Code::Exists,
                                    "another client has taken the name; the file is stored as " + node->name);
             continue;
         }
-        vfs_.nodes.removePending(node);
+        vfs_.nodes.removeName(node);
+        node->stored();
         vfs_.nodes.changeId(node, there);
         node->draft.truncating = node->draft.truncating && content->dirty();
         content->follow(there, node->draft.truncating);
@@ -243,14 +241,13 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
             content->discard();
             co_return Ok{};
         }
-        auto done = co_await commitExisting(node);
-        co_return done;
+        co_return co_await commitExisting(node);
     }
 }
 
 Task<Result<>> Commits::commitAttributes(NodePtr node) {
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(node->deferred));
-    node->deferred = shard::SetAttr();
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(node->deferred.request()));
+    node->deferred = {};
     vfs_.attributes.heardNow(node, now);
     co_return Ok{};
 }
@@ -259,7 +256,7 @@ namespace {
 // Attributes that go with a content.
 template <class Commit>
 void addDeferred(Node& node, Commit& request) {
-    const shard::SetAttr& d = node.deferred;
+    const shard::SetAttr& d = node.deferred.request();
     request.mode = d.mode;
     request.uid = d.uid;
     request.gid = d.gid;
@@ -270,9 +267,9 @@ void addDeferred(Node& node, Commit& request) {
 
 // All of it is the servers' now.
 void Commits::committed(const NodePtr& node, const Attributes& now) {
-    node->deferred = shard::SetAttr();
+    node->deferred = {};
     node->content->committed(now);
-    node->errors.incomplete = Error();
+    node->errors.rewritten();
     vfs_.attributes.heardNow(node, now);
     vfs_.front.committedWhole(*node);
 }
@@ -299,7 +296,7 @@ Task<Result<>> Commits::commitExisting(NodePtr node) {
         if (!unconditionally && content->size() <= client::inlineMost(policy)) {
             done = co_await commitInline(node, policy);
         } else {
-            done = co_await commitWhole(node, policy, unconditionally);
+            done = co_await commitWhole(node, unconditionally);
         }
         if (done || unconditionally || done.code() != Code::Conflict) co_return done;
         CO_TRY(there, co_await arrivedUnheard(node));
@@ -313,7 +310,7 @@ Task<Result<>> Commits::commitExisting(NodePtr node) {
     if (!all) {
         CO_TRY_OK(co_await content->restore());
         client::Edit edit = content->edit(policy);
-        edit.ctime = node->deferred.ctime;
+        edit.ctime = node->deferred.request().ctime;
         auto edited = co_await client::editFile(vfs_.client, std::move(edit), &sent);
         if ((edited.code() == Code::OutcomeUnknown && sent.generation.value != 0) || (!edited && sent.begun))
             content->unheard(sent);
@@ -321,8 +318,8 @@ Task<Result<>> Commits::commitExisting(NodePtr node) {
     }
     const Attributes now = *all;
     content->committed(now, sent.patches);
-    node->errors.incomplete = Error();
-    node->deferred.mtime.reset(); // older than what was written
+    node->errors.rewritten();
+    node->deferred.dropMtime(); // older than what was written
     vfs_.attributes.heardNow(node, now);
     vfs_.front.committedEdit(node, before);
     co_return Ok{};
@@ -355,23 +352,14 @@ Task<Result<>> Commits::commitInline(NodePtr node, Policy policy) {
     co_return Ok{};
 }
 
-Task<Result<>> Commits::commitWhole(NodePtr node, Policy policy, bool unconditionally) {
-    (void)policy;
+Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
     const std::shared_ptr<Content> content = node->content;
     for (int attempt = 0;; attempt++) {
-        CO_TRY_OK(co_await prepareStream(node));
-        const std::shared_ptr<Stream> stream = content->stream();
-        if (stream->lapsed() && attempt < kRenewals) {
-            renewIds(node, node->id.shard());
-            continue;
-        }
+        CO_TRY(Upload made, co_await upload(node, attempt));
         shard::SetContent request;
-        if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
-        auto finished = co_await stream->finish(content->size());
-        if (beginAnew(node, finished.code(), attempt)) continue;
-        CO_TRY(request.content, std::move(finished));
+        request.content = std::move(made.content);
         request.inode = node->id;
-        request.reservation = stream->id().reservation();
+        request.reservation = made.reservation;
         request.mtime = content->mtime();
         if (!unconditionally) {
             request.base = content->committed()->content;
@@ -394,14 +382,15 @@ Task<Result<>> Commits::commitWhole(NodePtr node, Policy policy, bool unconditio
 
 // True: the refusal concerns only the blocks that were sent, and the next attempt sends the bytes again.
 bool Commits::beginAnew(const NodePtr& node, Code refusal, int attempt) {
-    if (attempt >= kRenewals || !node->content->stream()) return false;
-    if (refusal == Code::Expired) {
-        renewIds(node, node->content->stream()->id().from->shard);
-    } else if (refusal == Code::Stale) { // their disks are lost (client/data/mend.h), but the bytes may still be in memory
-        node->content->resetStream();
-        node->draft.contentUsed = true;
+    const std::shared_ptr<Stream> stream = node->content->stream();
+    // Stale: their disks are lost (client/data/mend.h), but the bytes may still be in memory.
+    if (attempt >= kRenewals || !stream || (refusal != Code::Expired && refusal != Code::Stale)) return false;
+    if (refusal == Code::Expired) { // This machine slept or was cut off. What was sent is read back.
+        log::warn("written anew: the reservation of what was written has ended path={}", vfs_.nodes.pathOf(node));
+        vfs_.client.metadata.reservations().drop(stream->id().from->shard, stream->id().reservation());
     }
-    return refusal == Code::Expired || refusal == Code::Stale;
+    node->restartUpload();
+    return true;
 }
 
 // Another client has removed the directory of a new file.
@@ -414,19 +403,9 @@ Task<Result<>> Commits::moveToNewHome(NodePtr node) {
     node->draft.rehomed = node->draft.rehomed || home.dir != node->dir;
     node->dir = home.dir;
     if (!vfs_.nodes.pending(node->dir, node->name)) vfs_.nodes.addPending(node);
-    node->content->resetStream();
-    node->draft.contentUsed = true;
+    node->restartUpload();
     log::warn("another client removed the directory of a new file path={} stored_in={}", before, home.name);
     co_return Ok{};
-}
-
-// The reservation has ended, since this machine slept or was cut off: what was sent under it is read back and sent anew.
-void Commits::renewIds(const NodePtr& node, ShardId shard) {
-    const std::shared_ptr<Stream> stream = node->content->stream();
-    log::warn("written anew: the reservation of what was written has ended path={}", vfs_.nodes.pathOf(node));
-    vfs_.client.metadata.reservations().drop(shard, stream->id().reservation());
-    node->content->resetStream();
-    node->draft.contentUsed = true;
 }
 
 void Commits::giveBack(Content& content) {
@@ -444,37 +423,33 @@ void Commits::forgetContent(const NodePtr& node) {
 // --- closing --------------------------------------------------------------------------------------------------
 
 Task<> Commits::closed(NodePtr node, bool commit) {
-    CHECK(node->handles > 0);
+    CHECK(node->uses.handles() > 0);
     if (commit && !node->directory() && node->content) {
         // What failed and was told is not tried again: the program knows.
-        const bool known = node->errors.failed.code != Code::Ok && node->errors.told;
+        const bool known = node->errors.failed() && node->errors.told();
         if (!known) (void)co_await publish(node);
     }
-    if (--node->handles > 0 || node->directory()) {
+    if (!node->uses.close() || node->directory()) {
         vfs_.nodes.release(node);
         co_return Ok{};
     }
     Locked locked = co_await lock(node);
     // What was changed since the commit above, while this descriptor was still counted: with async_close that is usual.
-    if (node->errors.failed.code == Code::Ok && node->content && (commit || !node->pending())) (void)co_await publishLocked(node);
-    if (node->handles > 0) co_return Ok{}; // opened again meanwhile
+    if (!node->errors.failed() && node->content && (commit || !node->pending())) (void)co_await publishLocked(node);
+    if (node->uses.handles() > 0) co_return Ok{}; // opened again meanwhile
     if (node->nameless()) vfs_.names.drop(node);
     node->locks.reset(); // who still releases some has it too
-    const bool lost = node->content && (node->content->dirty() || node->pending() || node->anyDeferred()) && !node->dropped();
-    if (lost) log::error("never committed path={} error={}", vfs_.nodes.pathOf(node), node->errors.failed.message());
-    if ((lost || node->errors.lostBytes.code != Code::Ok) && !node->errors.told) vfs_.losses.add(vfs_.nodes.pathOf(node));
-    node->errors.lostBytes = Error();
+    const bool lost = node->content && node->uncommitted();
+    if (lost) log::error("never committed path={} error={}", vfs_.nodes.pathOf(node), node->errors.failure().message());
+    const Result<> kept = node->errors.takeLoss();
+    if ((lost || !kept) && !node->errors.told()) vfs_.losses.add(vfs_.nodes.pathOf(node));
     if (node->pending()) vfs_.names.drop(node);
     vfs_.space.releaseIfRemoved(*node);
     forgetContent(node);
-    node->errors.failed = Error();
+    node->errors.forgetFailure();
     node->exclusive = false;
-    node->deferred = shard::SetAttr();
-    if (node->held) {
-        node->holdDue = 0;
-        node->held = false;
-        (void)co_await vfs_.client.metadata.hold(node->id, true);
-    }
+    node->deferred = {};
+    if (std::exchange(node->holdDue, std::nullopt)) (void)co_await vfs_.client.metadata.hold(node->id, true);
     locked.unlock();
     vfs_.nodes.release(node);
     co_return Ok{};
@@ -483,9 +458,9 @@ Task<> Commits::closed(NodePtr node, bool commit) {
 // With the node's lock.
 void Commits::discard(const NodePtr& node, const Error& why) {
     log::error("changes are lost path={} error={}", vfs_.nodes.pathOf(node), why.message());
-    node->errors.lostBytes = why;
+    node->errors.lose(why);
     node->content->discard();
-    node->deferred.ctime = {};
+    node->deferred.setCtime({});
     giveBack(*node->content);
     vfs_.attributes.changed(node);
     vfs_.front.changesDiscarded(node);
@@ -493,7 +468,7 @@ void Commits::discard(const NodePtr& node, const Error& why) {
 
 Task<> Commits::giveUp(NodePtr node, Error why) {
     Locked locked = co_await lock(node);
-    if (!node->pending() && node->content && node->content->dirty()) discard(node, why);
+    if (!node->pending() && node->dirty()) discard(node, why);
     co_return Ok{};
 }
 
@@ -506,14 +481,14 @@ Content& Commits::contentOf(const NodePtr& node) {
 Task<> Commits::holdAll(std::vector<NodePtr> open) {
     shard::Hold request;
     for (const NodePtr& node : open) {
-        node->held = true;
         node->holdDue = vfs_.clock.now().value + kHoldEvery;
         request.inodes.push_back(node->id);
     }
     const auto held = co_await vfs_.client.metadata.leases().mutate(groupOf(open[0]->id.shard()), request);
     if (held) co_return Ok{};
     log::warn("open files could not be held files={} error={}", open.size(), held.error().message());
-    for (const NodePtr& node : open) node->holdDue = 0;
+    for (const NodePtr& node : open)
+        if (node->holdDue) node->holdDue = 0;
     co_return Ok{};
 }
 
@@ -531,7 +506,7 @@ Task<> Commits::renewHolds() {
             if (stream && (stream->lapsed() || stream->copies())) vfs_.start(pour(node));
             if (stream && stream->checkDisks()) vfs_.start(feed(node->content, stream));
             if (node) open[node->id.shard()].push_back(node);
-            if (!node || node->handles == 0 || node->pending() || node->dropped() || vfs_.clock.now().value < node->holdDue)
+            if (!node || node->uses.handles() == 0 || node->oursAlone() || vfs_.clock.now().value < node->holdDue.value_or(0))
                 continue;
             std::vector<NodePtr>& of_shard = due[node->id.shard()];
             of_shard.push_back(node);

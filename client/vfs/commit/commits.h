@@ -41,16 +41,20 @@ public:
     bool anyInReservedSpace() const;
 
 private:
+    struct Upload {
+        shard::NewContent content;
+        ReservationId reservation;
+    };
+    Task<Result<Upload>> upload(NodePtr node, int& attempt);
     Task<Result<>> commitFresh(NodePtr node);
     Task<Result<>> commitExisting(NodePtr node);
     Task<Result<>> commitAttributes(NodePtr node);
     void committed(const NodePtr& node, const Attributes& now);
     Task<Result<>> commitInline(NodePtr node, Policy policy);
-    Task<Result<>> commitWhole(NodePtr node, Policy policy, bool unconditionally);
+    Task<Result<>> commitWhole(NodePtr node, bool unconditionally);
     Task<Result<>> prepareStream(NodePtr node);
     bool beginAnew(const NodePtr& node, Code refusal, int attempt);
     Task<Result<>> moveToNewHome(NodePtr node);
-    void renewIds(const NodePtr& node, ShardId shard);
     static Task<> feed(std::shared_ptr<Content> content, std::shared_ptr<Stream> stream);
     void giveBack(Content& content); // what was stored in vain
     Task<Result<bool>> arrivedUnheard(NodePtr node);

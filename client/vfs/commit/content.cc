@@ -128,10 +128,7 @@ Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const
     std::vector<Buffer> out;
     if (offset >= size_) co_return out;
     length = std::min(length, size_ - offset);
-    if (overlay_.empty() && !noBase()) {
-        auto got = co_await readBase(offset, length, gone);
-        co_return got;
-    }
+    if (overlay_.empty() && !noBase()) co_return co_await readBase(offset, length, gone);
     // What is ours is taken now; what is not is read meanwhile.
     struct Piece {
         u64 from, to;

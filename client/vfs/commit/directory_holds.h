@@ -1,8 +1,8 @@
 // DirectoryHolds: keeps other clients from removing a directory in which a program here is writing a new file.
 //
-// Other clients do not see the file yet, so the directory looks empty to them. The mount therefore holds it at its shard
+// Other clients do not see the file yet, so the directory looks empty to them. This client therefore holds it at its shard
 // (shard::Hold) until its last new file is committed or removed. A file that is closed within kYoung costs no request. If the
-// directory is removed before the hold arrives, or while the mount is cut off, new_home.h saves the file.
+// directory is removed before the hold arrives, or while the client is cut off, new_home.h saves the file.
 #pragma once
 
 #include <deque>
@@ -19,7 +19,7 @@ public:
 
     explicit DirectoryHolds(Vfs& vfs) : vfs_(vfs) {}
 
-    // A name that only this mount sees has appeared, or has left `dir`.
+    // A name that only this client sees has appeared, or has left `dir`.
     void created(const NodePtr& file);
     void left(InodeId dir);
     // As left(). If it was the last one, other clients can remove the directory afterwards.

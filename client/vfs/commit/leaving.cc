@@ -37,7 +37,7 @@ Task<> commitInTurn(Vfs& vfs, NodePtr node, Turns& turns) {
     auto first = turns.small.acquire();
     co_await first;
     const Policy policy = co_await vfs.commits.policyFor(node);
-    const bool large = node->content && node->content->dirty() && node->content->size() > client::inlineMost(policy);
+    const bool large = node->dirty() && node->content->size() > client::inlineMost(policy);
     if (large) {
         turns.small.release();
         auto turn = turns.large.acquire();
@@ -59,15 +59,14 @@ Task<> commitAll(Vfs& vfs, std::shared_ptr<Event> done) {
         again = false;
         TaskGroup all;
         for (const NodePtr& node : vfs.nodes.all()) {
-            if (!node->uncommitted() || node->errors.failed.code != Code::Ok) continue;
+            if (!node->uncommitted() || node->errors.failed()) continue;
             again = true;
             all.spawn(commitInTurn(vfs, node, turns[{node->dir.shard(), node->id.shard()}]));
         }
         (void)co_await all.all();
     }
     for (const u64 end = vfs.clock.now().value + kReturnWithin; leases.owes() || (leases.any() && vfs.clock.now().value < end);) {
-        Sleep nap(vfs.clock, kLookAtLeases);
-        co_await nap;
+        co_await sleepFor(vfs.clock, kLookAtLeases);
     }
     done->set();
     co_return Ok{};
@@ -81,8 +80,8 @@ void decisionLost(Vfs& vfs, const shard::Decision& decision, const Error& why) {
     if (vfs.options.async_close) vfs.closes.failed(why);
     shard::eachInodeOf(decision, [&](InodeId inode) {
         if (const NodePtr node = vfs.nodes.find(inode)) {
-            node->errors.lostBytes = why;
-            if (vfs.options.async_close && inode.isFile()) node->errors.incomplete = why;
+            node->errors.lose(why);
+            if (vfs.options.async_close && inode.isFile()) node->errors.leftIncomplete(why);
             vfs.front.bytesChanged(*node);
         }
     });
@@ -98,7 +97,7 @@ std::string uncommitted(Vfs& vfs) {
     Losses all = vfs.losses;
     vfs.client.metadata.leases().eachAcknowledged([&](const shard::Decision& decision) { all.add(pathOf(vfs.nodes, decision)); });
     for (const NodePtr& node : vfs.nodes.all())
-        if (node->uncommitted() && (node->errors.failed.code == Code::Ok || !node->errors.told)) all.add(vfs.nodes.pathOf(node));
+        if (node->uncommitted() && (!node->errors.failed() || !node->errors.told())) all.add(vfs.nodes.pathOf(node));
     return all.sentence();
 }
 
@@ -109,15 +108,14 @@ Task<> awaitClosedFiles(Vfs& vfs, std::shared_ptr<Event> done) {
     for (const NodePtr& node : waiting) {
         // A file counts as open until the commit of its RELEASE is over, and that commit holds the lock.
         Locked locked = co_await lock(node);
-        if (node->handles == 0 && node->errors.failed.code == Code::Ok) (void)co_await vfs.commits.publishLocked(node);
+        if (node->uses.handles() == 0 && !node->errors.failed()) (void)co_await vfs.commits.publishLocked(node);
     }
     client::Leases& leases = vfs.client.metadata.leases();
     const ShardId first{}; // with durable=fsync, settle() waits for the other shards too
     while (leases.owes()) {
         const auto settled = co_await leases.settle(first);
         if (settled) break;
-        Sleep nap(vfs.clock, kSettleAgain);
-        co_await nap;
+        co_await sleepFor(vfs.clock, kSettleAgain);
     }
     done->set();
     co_return Ok{};
@@ -126,7 +124,7 @@ Task<> awaitClosedFiles(Vfs& vfs, std::shared_ptr<Event> done) {
 std::string lostSoFar(Vfs& vfs) {
     Losses all = vfs.losses;
     for (const NodePtr& node : vfs.nodes.all())
-        if (node->uncommitted() && node->errors.failed.code != Code::Ok && !node->errors.told) all.add(vfs.nodes.pathOf(node));
+        if (node->uncommitted() && node->errors.failed() && !node->errors.told()) all.add(vfs.nodes.pathOf(node));
     return all.sentence();
 }
 
@@ -134,8 +132,9 @@ void tellWhoIsLeft(Vfs& vfs) {
     constexpr int kSaid = 20;
     int open = 0;
     for (const NodePtr& node : vfs.nodes.all()) {
-        if (node->handles == 0) continue;
-        if (open++ < kSaid) log::warn("leaving while it is open path={} descriptors={}", vfs.nodes.pathOf(node), node->handles);
+        if (node->uses.handles() == 0) continue;
+        if (open++ < kSaid)
+            log::warn("leaving while it is open path={} descriptors={}", vfs.nodes.pathOf(node), node->uses.handles());
     }
     if (open > kSaid) log::warn("leaving while others are open files={}", open - kSaid);
     if (open == 0) log::warn("leaving users=some");

@@ -35,7 +35,7 @@ Task<Result<InodeId>> bringBack(Vfs& vfs, NodePtr dir, InodeId parent, std::stri
         if (back || back.code() == Code::Exists) co_return back;
     }
     Inherited is{{dir->attributes.uid, dir->attributes.gid}, dir->attributes.mode & 07777, {}};
-    // The bits of the group may be the mask of an access control list that this mount does not know.
+    // The bits of the group may be the mask of an access control list that this client does not know.
     if (dir->acls.until == 0 && !dir->acls.any()) is.mode &= ~u32{S_IRWXG};
     if (!dir->acls.access.empty()) is.acls.push_back({client::kAccessAcl, {dir->acls.access}});
     if (!dir->acls.defaults.empty()) is.acls.push_back({client::kDefaultAcl, {dir->acls.defaults}});
@@ -97,8 +97,7 @@ Task<Result<Name>> newHomeOf(Vfs& vfs, NodePtr file) {
     for (int attempt = 1;; attempt++) {
         auto home = co_await restore(vfs, path);
         if (home.code() != Code::Conflict || attempt == kTries) co_return home;
-        Sleep nap(vfs.clock, kTryAgain);
-        co_await nap;
+        co_await sleepFor(vfs.clock, kTryAgain);
     }
 }
 

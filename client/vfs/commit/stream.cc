@@ -179,8 +179,7 @@ Task<> Stream::feed() {
         co_await fill(index, bytes);
         if (until == border && !parts_[index].bad()) parts_[index].span->complete();
         progress_.pulse();
-        Sleep breath(client_.clock, 0);
-        co_await breath;
+        co_await sleepFor(client_.clock, 0);
     }
     if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that their old place can be let go of
     feeding_ = false;
@@ -276,8 +275,7 @@ Task<> Stream::completeBegun(u64 size) {
         });
         while (part.filled < want && !part.bad()) {
             co_await fill(index, std::min(kFeed, want - part.filled));
-            Sleep breath(client_.clock, 0);
-            co_await breath;
+            co_await sleepFor(client_.clock, 0);
         }
         if (!part.bad()) part.span->complete();
     }

@@ -20,13 +20,12 @@ Task<> ClosedHolders::awaitRelease(NodePtr node, FileLock wanted, const std::fun
         const bool closing = co_await vfs_.front.stillClosing(node->locks);
         if (!closing) break;
     }
-    if (lockHolderHere(vfs_, *node, wanted) || node->pending() || node->dropped()) co_return Ok{};
+    if (lockHolderHere(vfs_, *node, wanted) || node->oursAlone()) co_return Ok{};
     u64 question = 0;
     for (u64 pause = kFirstAskAgain; patient(); pause = std::min(2 * pause, kLongestAskAgain)) {
         question = co_await vfs_.client.metadata.locks().askHolders(node->id, wanted, question);
         if (question == 0) break;
-        Sleep nap(vfs_.clock, pause);
-        co_await nap;
+        co_await sleepFor(vfs_.clock, pause);
     }
     co_return Ok{};
 }

@@ -54,7 +54,7 @@ Task<Result<>> release(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> lock
     co_return written ? released : written;
 }
 
-// A new cluster reaches the level of locks some seconds after its start. Until then, two mounts could grant the same lock.
+// A new cluster reaches the level of locks some seconds after its start. Until then, two clients could grant the same lock.
 Task<Result<std::optional<Attributes>>> setAtShard(Vfs& vfs, InodeId inode, FileLock wanted) {
     constexpr u64 kLevelWithin = 15 * kSecond, kAskAgain = 100 * kMillisecond;
     std::optional<Monotonic>& until = vfs.lockWaits.levelUntil;
@@ -67,8 +67,7 @@ Task<Result<std::optional<Attributes>>> setAtShard(Vfs& vfs, InodeId inode, File
             log::warn("locks hold between mounts only once the cluster uses level 4; see `skua admin upgrade`");
         }
         if (vfs.clock.now() >= *until) co_return set;
-        Sleep nap(vfs.clock, kAskAgain);
-        co_await nap;
+        co_await sleepFor(vfs.clock, kAskAgain);
     }
 }
 
@@ -87,8 +86,7 @@ Task<Result<>> take(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, 
         auto set = co_await setAtShard(vfs, node->id, wanted);
         if (set) {
             Result<> seen = Ok{};
-            if (node->content && node->content->dirty())
-                seen = co_await vfs.commits.publish(node); // written meanwhile, over older bytes
+            if (node->dirty()) seen = co_await vfs.commits.publish(node); // written meanwhile, over older bytes
             if (seen && *set) seen = co_await seeUnderLock(vfs, node, **set, for_program);
             if (seen) co_return Ok{};
             const FileLock nothing = nothingOf(wanted);
@@ -170,7 +168,7 @@ FileLock nextToRelease(const LocksOfFile& locks, u64 handle) {
 } // namespace
 
 LocksOfFile::LocksOfFile(Vfs& vfs, InodeId inode) : vfs(vfs), inode(inode) {
-    vfs.client.metadata.watches().keep(inode.shard()); // other mounts ask through the watch (closed_holders.h)
+    vfs.client.metadata.watches().keep(inode.shard()); // other clients ask through the watch (closed_holders.h)
 }
 
 LocksOfFile::~LocksOfFile() {

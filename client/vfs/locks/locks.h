@@ -17,7 +17,7 @@
 namespace skua::vfs {
 
 class Vfs;
-struct Node;
+class Node;
 
 // Of one inode, while a program that has asked for a lock has it open. Several nodes may have the same inode (Node::ino).
 struct LocksOfFile {

@@ -159,7 +159,7 @@ TEST(Content, IsReadAsLongAsTheKernelWasToldThatItIs) {
     const std::string before = World::bytes(5'000), more = World::bytes(20'000, 8);
     ASSERT_TRUE(w.put("/f", before));
     const fuse::NodePtr node = w.look(kRoot, "f");
-    node->handles++;
+    node->uses.open();
     w.mount.vfs.commits.contentOf(node).opened(*w.opened(node, kCat));
     client::Edit edit;
     edit.inode = node->id;

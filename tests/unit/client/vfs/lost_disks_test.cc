@@ -44,8 +44,8 @@ public:
     // `direct`: the mount does not keep what it has sent.
     vfs::NodePtr written(const std::string& data, bool direct) {
         const vfs::NodePtr node = *run(mount.names.makeOurs(mount.nodes.of(1), "f", 0644, {}, false));
-        node->handles++;
-        node->direct += direct;
+        node->uses.open();
+        node->uses.countDirect(direct);
         for (u64 at = 0; at < data.size(); at += kMib) {
             const std::span<const u8> some(reinterpret_cast<const u8*>(data.data() + at), kMib);
             EXPECT_TRUE(node->content->write(at, some, false, mount.now()));

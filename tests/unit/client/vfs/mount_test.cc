@@ -20,7 +20,7 @@ public:
     vfs::NodePtr create(const std::string& name, InodeId dir = kRoot) {
         auto made = run(mount.names.makeOurs(mount.nodes.of(vfs::Nodes::inoOf(dir)), name, 0644, {}, false));
         CHECK(made.has_value());
-        (*made)->handles++;
+        (*made)->uses.open();
         return *made;
     }
     void write(const vfs::NodePtr& node, const std::string& bytes) {
@@ -31,7 +31,7 @@ public:
     // As close() does.
     Result<> close(const vfs::NodePtr& node) {
         auto done = run(mount.commits.publish(node));
-        node->errors.told = !done;
+        node->errors.setTold(!done);
         (void)run(mount.commits.closed(node, true));
         return done;
     }
@@ -48,7 +48,7 @@ TEST(Mount, ACommittedFileKeepsNoReservationAlive) {
     w.pass(20 * kMinute);
     EXPECT_EQ(w.transport.asked["KeepReservation"], 1u) << "it needs its ids yet";
     ASSERT_TRUE(w.close(node));
-    ASSERT_GT(node->lookups, 0u) << "the kernel knows it";
+    ASSERT_TRUE(node->uses.any()) << "the kernel knows it";
     w.pass(2 * kHour);
     EXPECT_EQ(w.transport.asked["KeepReservation"], 1u);
 }
@@ -93,7 +93,7 @@ TEST(Mount, AFileIsWholeThoughItsWriterWasAwayForHours) {
                 std::vector<vfs::NodePtr> nodes;
                 for (const std::string name : {"a", "b"}) {
                     nodes.push_back(w.create(name));
-                    nodes.back()->direct += lets_go;
+                    nodes.back()->uses.countDirect(lets_go);
                 }
                 const std::string before = World::bytes(50 * kMib), after = World::bytes(more * kMib + 5, 9);
                 for (const auto& node : nodes) {
@@ -167,7 +167,7 @@ TEST(Mount, AFileThatStaysOpenAfterwardsNeedsNothingThatWasSentBefore) {
     MountWorld w;
     w.mount.startBackground();
     const vfs::NodePtr node = w.create("f");
-    node->direct++;
+    node->uses.countDirect(1);
     const std::string bytes = World::bytes(50 * kMib);
     w.write(node, bytes);
     w.pass(kSecond);
@@ -198,7 +198,7 @@ TEST(Mount, WhatWasAppendedIsThereOnceThoughNobodyHeardOfItsCommit) {
     auto open = [&](const std::string& name, const std::string& bytes) {
         const Attributes there = *w.put("/" + name, bytes);
         const vfs::NodePtr node = w.mount.nodes.looked(there.inode, there, kRoot, name);
-        node->handles++;
+        node->uses.open();
         EXPECT_TRUE(w.run(w.mount.commits.contentOf(node).ensureBase()));
         return node;
     };
@@ -260,7 +260,7 @@ TEST(Mount, WhatWasAppendedIsThereOnceThoughItsCommitCameLate) {
         } else {
             const Attributes there = *w.put("/" + name, before);
             node = w.mount.nodes.looked(there.inode, there, kRoot, name);
-            node->handles++;
+            node->uses.open();
             EXPECT_TRUE(w.run(w.mount.commits.contentOf(node).ensureBase()));
         }
         w.transport.unanswered = fresh ? "CommitFile" : "EditContent";
