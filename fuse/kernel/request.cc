@@ -36,6 +36,12 @@ abi::StatxOut statxOf(const struct stat& st, const timespec& birth, double timeo
     return out;
 }
 
+// Returns false if the request was answered already, or its caller has gone.
+template <class Function, class... Arguments>
+bool reply(fuse_req_t req, Function answer, Arguments... arguments) {
+    return req && answer(req, arguments...) == 0;
+}
+
 vfs::Caller callerOf(const fuse_ctx& context) { return {context.uid, context.gid, context.pid, context.umask & 0777}; }
 
 } // namespace
@@ -65,10 +71,7 @@ fuse_req_t Request::raw() const { return state_->req; }
 
 fuse_req_t Request::take() { return std::exchange(state_->req, nullptr); }
 
-bool Request::fail(int errnum) {
-    fuse_req_t req = take();
-    return req && fuse_reply_err(req, errnum) == 0;
-}
+bool Request::fail(int errnum) { return reply(take(), fuse_reply_err, errnum); }
 bool Request::fail(const Error& error) {
     switch (error.code) {
         case Code::Unavailable: return fail(ETIMEDOUT);
@@ -78,38 +81,20 @@ bool Request::fail(const Error& error) {
         default: return fail(toErrno(error.code));
     }
 }
-bool Request::entry(const fuse_entry_param& e) {
-    fuse_req_t req = take();
-    return req && fuse_reply_entry(req, &e) == 0;
-}
+bool Request::entry(const fuse_entry_param& e) { return reply(take(), fuse_reply_entry, &e); }
 void Request::entry(const NodePtr& node) {
     if (!entry(mount.entryOf(*node))) mount.nodes.forget(node->ino, 1);
 }
-bool Request::create(const fuse_entry_param& e, const fuse_file_info& fi) {
-    fuse_req_t req = take();
-    return req && fuse_reply_create(req, &e, &fi) == 0;
-}
-bool Request::attr(const struct stat& st, double timeout) {
-    fuse_req_t req = take();
-    return req && fuse_reply_attr(req, &st, timeout) == 0;
-}
+bool Request::create(const fuse_entry_param& e, const fuse_file_info& fi) { return reply(take(), fuse_reply_create, &e, &fi); }
+bool Request::attr(const struct stat& st, double timeout) { return reply(take(), fuse_reply_attr, &st, timeout); }
 bool Request::attr(const struct stat& st, Wall birth, double timeout) {
     if (!asked_.statx) return attr(st, timeout);
     const abi::StatxOut out = statxOf(st, client::timeOf(birth), timeout);
     return bytes({reinterpret_cast<const char*>(&out), sizeof out});
 }
-bool Request::open(const fuse_file_info& fi) {
-    fuse_req_t req = take();
-    return req && fuse_reply_open(req, &fi) == 0;
-}
-bool Request::wrote(std::size_t bytes) {
-    fuse_req_t req = take();
-    return req && fuse_reply_write(req, bytes) == 0;
-}
-bool Request::bytes(std::string_view bytes) {
-    fuse_req_t req = take();
-    return req && fuse_reply_buf(req, bytes.data(), bytes.size()) == 0;
-}
+bool Request::open(const fuse_file_info& fi) { return reply(take(), fuse_reply_open, &fi); }
+bool Request::wrote(std::size_t bytes) { return reply(take(), fuse_reply_write, bytes); }
+bool Request::bytes(std::string_view bytes) { return reply(take(), fuse_reply_buf, bytes.data(), bytes.size()); }
 bool Request::buffers(const std::vector<Buffer>& buffers) {
     fuse_req_t req = take();
     if (!req) return false;
@@ -124,25 +109,10 @@ bool Request::buffers(const std::vector<Buffer>& buffers) {
     for (const Buffer& b : buffers) parts.push_back({b.data(), b.size()});
     return fuse_reply_iov(req, parts.data(), static_cast<int>(parts.size())) == 0;
 }
-bool Request::link(const std::string& target) {
-    fuse_req_t req = take();
-    return req && fuse_reply_readlink(req, target.c_str()) == 0;
-}
-bool Request::space(const struct statvfs& space) {
-    fuse_req_t req = take();
-    return req && fuse_reply_statfs(req, &space) == 0;
-}
-bool Request::xattrSize(std::size_t bytes) {
-    fuse_req_t req = take();
-    return req && fuse_reply_xattr(req, bytes) == 0;
-}
-bool Request::lock(const struct flock& lock) {
-    fuse_req_t req = take();
-    return req && fuse_reply_lock(req, &lock) == 0;
-}
-bool Request::position(u64 offset) {
-    fuse_req_t req = take();
-    return req && fuse_reply_lseek(req, static_cast<off_t>(offset)) == 0;
-}
+bool Request::link(const std::string& target) { return reply(take(), fuse_reply_readlink, target.c_str()); }
+bool Request::space(const struct statvfs& space) { return reply(take(), fuse_reply_statfs, &space); }
+bool Request::xattrSize(std::size_t bytes) { return reply(take(), fuse_reply_xattr, bytes); }
+bool Request::lock(const struct flock& lock) { return reply(take(), fuse_reply_lock, &lock); }
+bool Request::position(u64 offset) { return reply(take(), fuse_reply_lseek, static_cast<off_t>(offset)); }
 
 } // namespace skua::fuse

@@ -1,6 +1,5 @@
 #include "client/vfs/commit/commits.h"
 
-#include <cstring>
 #include <utility>
 #include "client/vfs/commit/new_home.h"
 #include "client/vfs/vfs.h"
@@ -336,13 +335,8 @@ Task<Result<>> Commits::commitInline(NodePtr node, Policy policy) {
     request.base = base.generation;
     request.size = content->size();
     request.mtime = content->mtime();
-    request.inline_bytes.emplace();
-    std::string& bytes = request.inline_bytes->value;
-    bytes.resize(content->size(), '\0');
-    CHECK(bytes.size() <= client::inlineMost(policy));
-    content->overlay().each(0, bytes.size(), [&](u64 from, u64 to, const Overlay::Extent* e, u64 in_extent) {
-        if (e && e->held()) std::memcpy(bytes.data() + from, e->bytes.data() + in_extent, to - from);
-    });
+    CHECK(content->size() <= client::inlineMost(policy));
+    request.inline_bytes = Bytes{content->overlay().flat(content->size())};
     addDeferred(*node, request);
     const client::Sent sent = content->sentAsHere(base.content, Generation{base.generation.value + 1});
     auto now = co_await vfs_.client.metadata.editContent(std::move(request));

@@ -192,10 +192,6 @@ Task<Result<u64>> Content::seek(u64 offset, bool data) {
     co_return size_;
 }
 
-void Content::idle() {
-    if (base_) base_->release();
-}
-
 // --- changing -----------------------------------------------------------------------------------------------
 
 Result<> Content::write(u64 offset, std::span<const u8> bytes, bool append, Wall now) {

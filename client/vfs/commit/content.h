@@ -1,13 +1,13 @@
-// Content: the bytes of one regular file as programs on this mount see them: what is committed (the base),
+// Content: the bytes of one regular file as programs of this client see them: what is committed (the base),
 // and over it what was written here and is not committed yet (the overlay).
 //
-//   fresh      a name that only this mount sees: no base                              -> CommitFile
+//   fresh      a name that only this client sees: no base                              -> CommitFile
 //   whole      truncated to nothing: the base does not matter any more                -> SetContent
 //   otherwise  dirty bytes over the base                                              -> EditContent
 //
 // Reading never waits for writers. Who changes it (write, truncate, zero) or commits it holds the node's
 // lock; changes happen at once, without waiting. A reader keeps the base it has until the next open, or until
-// the kernel hears that the file is another one.
+// the front end hears that the file is another one.
 #pragma once
 
 #include <memory>
@@ -28,7 +28,6 @@ public:
 
     u64 size() const { return size_; }
     bool dirty() const { return dirty_; }
-    bool fresh() const { return fresh_; }
     bool noBase() const { return fresh_ || whole_ || (known_ && committed_.size == 0); }
     bool whole() const { return whole_; }
     u64 stored() const; // bytes, about
@@ -41,15 +40,14 @@ public:
     // --- reading -----------------------------------------------------------------------------------------
     // What was just heard of the file. Ignored while there are changes.
     void opened(shard::Open::Reply reply);
-    // The kernel is told these: what is read from now on is as long as they say, under the changes that were made here. True: it
-    // was another content until now.
+    // The front end is told these: what is read from now on is as long as they say, under the changes that were made here. True:
+    // it was another content until now.
     bool heard(const Attributes& now);
     // The base is known afterwards.
     Task<Result<>> ensureBase();
     // Together `length`, or up to the end. `gone`: nobody wants them any more (client/data/reader.h); outlives the call.
     Task<Result<std::vector<Buffer>>> read(u64 offset, u64 length, const client::FileReader::Gone* gone = nullptr);
     Task<Result<u64>> seek(u64 offset, bool data);
-    void idle(); // lets go of what was read ahead
 
     // --- changing: with the node's lock, the base known (or not needed) ------------------------------------
     Result<> write(u64 offset, std::span<const u8> bytes, bool append, Wall now);

@@ -10,8 +10,6 @@ constexpr u64 kSmall = 4096, kLarge = 1u << 20;
 } // namespace
 
 Result<> Overlay::write(u64 offset, std::span<const u8> bytes) {
-    if (bytes.empty()) return Ok{};
-    number_++;
     while (!bytes.empty()) {
         auto it = extents_.upper_bound(offset);
         auto before = it == extents_.begin() ? extents_.end() : std::prev(it);
@@ -20,7 +18,6 @@ Result<> Overlay::write(u64 offset, std::span<const u8> bytes) {
             Extent& e = before->second;
             const u64 at = offset - before->first, n = std::min<u64>(bytes.size(), e.length - at);
             std::memcpy(e.bytes.data() + at, bytes.data(), n);
-            e.number = number_;
             offset += n;
             bytes = bytes.subspan(n);
             continue;
@@ -35,7 +32,6 @@ Result<> Overlay::write(u64 offset, std::span<const u8> bytes) {
                 cutOut(offset, offset + n);
                 std::memcpy(e.bytes.data() + e.length, bytes.data(), n);
                 e.length += n;
-                e.number = number_;
                 bytes_ += n;
                 offset += n;
                 bytes = bytes.subspan(n);
@@ -55,7 +51,7 @@ Result<> Overlay::write(u64 offset, std::span<const u8> bytes) {
         TRY(Buffer buffer, allocate_(room));
         cutOut(offset, offset + n);
         std::memcpy(buffer.data(), bytes.data(), n);
-        extents_[offset] = Extent{n, std::move(buffer), number_, nullptr};
+        extents_[offset] = Extent{n, std::move(buffer), nullptr};
         bytes_ += n;
         offset += n;
         bytes = bytes.subspan(n);
@@ -65,20 +61,16 @@ Result<> Overlay::write(u64 offset, std::span<const u8> bytes) {
 
 void Overlay::zero(u64 offset, u64 length) {
     if (length == 0) return;
-    number_++;
     cutOut(offset, offset + length);
-    extents_[offset] = Extent{length, Buffer(), number_, nullptr};
+    extents_[offset] = Extent{length, Buffer(), nullptr};
 }
 
-void Overlay::truncate(u64 size) {
-    number_++;
-    cutOut(size, ~0ull);
-}
+void Overlay::truncate(u64 size) { cutOut(size, ~0ull); }
 
 void Overlay::send(u64 from, u64 to, std::shared_ptr<Source> source) {
     if (from >= to) return;
     cutOut(from, to);
-    extents_[from] = Extent{to - from, Buffer(), number_, std::move(source)};
+    extents_[from] = Extent{to - from, Buffer(), std::move(source)};
     bytes_ += to - from;
 }
 
@@ -93,21 +85,17 @@ bool Overlay::anySent() const {
     return std::any_of(extents_.begin(), extents_.end(), [](const auto& e) { return e.second.sent(); });
 }
 
-void Overlay::forget(u64 number) {
-    for (auto it = extents_.begin(); it != extents_.end();) {
-        if (it->second.number > number) {
-            ++it;
-            continue;
-        }
-        if (!it->second.zero()) bytes_ -= it->second.length;
-        it = extents_.erase(it);
-    }
+std::string Overlay::flat(u64 size) const {
+    std::string bytes(size, '\0');
+    each(0, size, [&](u64 from, u64 to, const Extent* e, u64 in_extent) {
+        if (e && e->held()) std::memcpy(bytes.data() + from, e->bytes.data() + in_extent, to - from);
+    });
+    return bytes;
 }
 
 void Overlay::clear() {
     extents_.clear();
     bytes_ = 0;
-    number_++;
 }
 
 void Overlay::cutOut(u64 from, u64 to) {
@@ -145,15 +133,6 @@ Overlay::Run Overlay::at(u64 offset, u64 most) const {
         if (offset < begin + extent.length) return {&extent, std::min(most, begin + extent.length)};
     }
     return {nullptr, next == extents_.end() ? most : std::min(most, next->first)};
-}
-
-u64 Overlay::nextData(u64 offset, u64 most) const {
-    while (offset < most) {
-        const Run run = at(offset, most);
-        if (run.extent && !run.extent->zero()) return offset;
-        offset = run.end;
-    }
-    return most;
 }
 
 u64 Overlay::contiguous(u64 offset, u64 most) const {

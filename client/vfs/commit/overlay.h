@@ -4,14 +4,14 @@
 //           | bytes  | (not ours)    | zero        | sent     |        extents: disjoint, in order
 //
 // Later writes win. Bytes that block services have already may be let go of: such an extent is `sent`, and its
-// Source reads them back. Every extent remembers the number of the last write that touched it, so that a commit
-// which took a picture at number n forgets only what is not newer. Pure, but for where memory comes from.
+// Source reads them back. Pure, but for where memory comes from.
 #pragma once
 
 #include <functional>
 #include <map>
 #include <memory>
 #include <span>
+#include <string>
 #include <vector>
 #include "core/async/buffer.h"
 #include "core/async/task.h"
@@ -32,7 +32,6 @@ public:
     struct Extent {
         u64 length = 0;
         Buffer bytes;                     // may have room for more than `length`; empty: zeros, or sent
-        u64 number = 0;                   // of the last write
         std::shared_ptr<Source> source{}; // sent
         bool held() const { return !bytes.empty(); }
         bool sent() const { return source != nullptr; }
@@ -50,12 +49,11 @@ public:
     // The same back: `bytes` as long as the sent extent at `offset`.
     void restore(u64 offset, Buffer bytes);
     bool anySent() const;
-    // What a commit made of picture `number` has brought to the servers.
-    void forget(u64 number);
+    // The first `size` bytes, with zeros where none are held.
+    std::string flat(u64 size) const;
     void clear();
 
     bool empty() const { return extents_.empty(); }
-    u64 number() const { return number_; }
     u64 bytes() const { return bytes_; } // with data, sent ones too
     const std::map<u64, Extent>& extents() const { return extents_; }
     // What `offset` is in, and how far that reaches, at most to `most`; null: nothing of ours.
@@ -64,8 +62,6 @@ public:
         u64 end = 0;
     };
     Run at(u64 offset, u64 most) const;
-    // The first byte of data at or behind `offset`; `most` if there is none before it.
-    u64 nextData(u64 offset, u64 most) const;
     // How far data reaches without a gap from `offset` on; `offset` itself if there is none.
     u64 contiguous(u64 offset, u64 most) const;
 
@@ -92,7 +88,7 @@ private:
 
     Allocate allocate_;
     std::map<u64, Extent> extents_;
-    u64 number_ = 0, bytes_ = 0;
+    u64 bytes_ = 0;
 };
 
 } // namespace skua::vfs

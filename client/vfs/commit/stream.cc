@@ -146,10 +146,7 @@ u64 Stream::durable() const {
 Task<> Stream::feed() {
     CHECK(!feeding_);
     feeding_ = true;
-    {
-        Sleep breath(client_.clock, 0); // the answer to the write leaves first
-        co_await breath;
-    }
+    co_await sleepFor(client_.clock, 0); // the answer to the write leaves first
     while (!stopping_) {
         if (toCheck_) co_await moveNext();
         if (stopping_) break;
@@ -292,12 +289,7 @@ Task<Result<shard::NewContent>> Stream::finish(u64 size) {
     content.content = content_;
     content.size = size;
     if (size <= client::inlineMost(policy_)) {
-        content.inline_bytes.emplace();
-        std::string& bytes = content.inline_bytes->value;
-        bytes.resize(size, '\0');
-        overlay_.each(0, size, [&](u64 begin, u64 end, const Overlay::Extent* extent, u64 in_extent) {
-            if (extent && extent->held()) std::memcpy(bytes.data() + begin, extent->bytes.data() + in_extent, end - begin);
-        });
+        content.inline_bytes = Bytes{overlay_.flat(size)};
         co_return content;
     }
     co_await completeBegun(size);
@@ -332,7 +324,6 @@ Task<Result<>> Stream::stage(std::vector<shard::SpanWithProofs>& spans) {
         request.content = content_;
         const std::size_t to = from + kMaxSpansPerCommit;
         for (; from < to; from++) request.spans.push_back(spans[from]);
-        staged_ += kMaxSpansPerCommit;
         CO_TRY_OK(co_await client_.metadata.stageSpans(std::move(request)));
     }
     spans.erase(spans.begin(), spans.begin() + static_cast<std::ptrdiff_t>(from));

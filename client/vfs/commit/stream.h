@@ -47,7 +47,6 @@ public:
 
     // The content as the overlay has it, 0..size. feed() is ended first; nobody may write meanwhile.
     Task<Result<shard::NewContent>> finish(u64 size);
-    bool staged() const { return staged_ > 0; }
     // Some of what was sent is not in it: it was changed since, or failed at first.
     bool anyInVain() const;
 
@@ -91,7 +90,6 @@ private:
     u64 sent_ = 0, kept_ = 0; // kept_: the first part that may still be in memory
     bool feeding_ = false, stopping_ = false, sequential_ = true, keyRefused_ = false, copies_ = false;
     std::optional<u64> toCheck_; // the next part whose disks feed() looks at
-    u32 staged_ = 0;
     std::shared_ptr<Sent> sentSource_;
     Event progress_;
 };

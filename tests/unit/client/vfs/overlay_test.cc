@@ -37,15 +37,6 @@ TEST(Overlay, LaterWritesWin) {
     EXPECT_EQ(o.bytes(), 8u);
 }
 
-TEST(Overlay, ForgetsOnlyWhatIsNotNewer) {
-    Overlay o(allocate);
-    ASSERT_TRUE(o.write(0, spanOf("old")));
-    const u64 picture = o.number();
-    ASSERT_TRUE(o.write(5, spanOf("new")));
-    o.forget(picture);
-    EXPECT_EQ(shown(o, 8), "-----new");
-}
-
 TEST(Overlay, MemoryThatRunsOutIsAnError) {
     int left = 1;
     Overlay o([&](std::size_t size) -> Result<Buffer> {
