@@ -58,13 +58,12 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
 
 Task<Result<>> Client::start(u64 limit_ns) {
     cluster.start();
-    metadata.reservations().start();
-    metadata.locks().start();
     auto arrived = co_await cluster.waitForMap(limit_ns);
     co_return arrived;
 }
 
 void Client::stop() {
+    claims.stop();
     spaceWait.stop();
     cluster.stop();
     folds.stop();
@@ -83,6 +82,7 @@ Task<> Client::stopped() {
     (void)co_await metadata.leases().stopped();
     (void)co_await metadata.watches().stopped();
     (void)co_await metadata.spread().stopped();
+    (void)co_await metadata.features().stopped();
     (void)co_await cluster.stopped();
     (void)co_await services.background().all();
     co_return Ok{};

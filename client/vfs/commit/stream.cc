@@ -146,10 +146,7 @@ u64 Stream::durable() const {
 Task<> Stream::feed() {
     CHECK(!feeding_);
     feeding_ = true;
-    {
-        Sleep breath(client_.clock, 0); // the answer to the write leaves first
-        co_await breath;
-    }
+    co_await sleepFor(client_.clock, 0); // the answer to the write leaves first
     while (!stopping_) {
         if (toCheck_) co_await moveNext();
         if (stopping_) break;
@@ -179,8 +176,7 @@ Task<> Stream::feed() {
         co_await fill(index, bytes);
         if (until == border && !parts_[index].bad()) parts_[index].span->complete();
         progress_.pulse();
-        Sleep breath(client_.clock, 0);
-        co_await breath;
+        co_await sleepFor(client_.clock, 0);
     }
     if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that their old place can be let go of
     feeding_ = false;
@@ -208,7 +204,7 @@ bool Stream::shouldMove(const SpanRecord& span) {
 // Below level 6, this would end the whole content, so the blocks are given back only after the commit.
 Task<> Stream::abandon(SpanRecord span) {
     if (id_.written) id_.written->spare = true;
-    if (!client_.metadata.spread().hasLevel(shard::CountUncommitted::kSince)) co_return Ok{};
+    if (!client_.metadata.features().has(Feature::kUncommittedMoves)) co_return Ok{};
     shard::AbandonBlocks request;
     request.reservation = id_.reservation();
     request.content = content_;
@@ -276,8 +272,7 @@ Task<> Stream::completeBegun(u64 size) {
         });
         while (part.filled < want && !part.bad()) {
             co_await fill(index, std::min(kFeed, want - part.filled));
-            Sleep breath(client_.clock, 0);
-            co_await breath;
+            co_await sleepFor(client_.clock, 0);
         }
         if (!part.bad()) part.span->complete();
     }
@@ -294,12 +289,7 @@ Task<Result<shard::NewContent>> Stream::finish(u64 size) {
     content.content = content_;
     content.size = size;
     if (size <= client::inlineMost(policy_)) {
-        content.inline_bytes.emplace();
-        std::string& bytes = content.inline_bytes->value;
-        bytes.resize(size, '\0');
-        overlay_.each(0, size, [&](u64 begin, u64 end, const Overlay::Extent* extent, u64 in_extent) {
-            if (extent && extent->held()) std::memcpy(bytes.data() + begin, extent->bytes.data() + in_extent, end - begin);
-        });
+        content.inline_bytes = Bytes{overlay_.flat(size)};
         co_return content;
     }
     co_await completeBegun(size);
@@ -334,7 +324,6 @@ Task<Result<>> Stream::stage(std::vector<shard::SpanWithProofs>& spans) {
         request.content = content_;
         const std::size_t to = from + kMaxSpansPerCommit;
         for (; from < to; from++) request.spans.push_back(spans[from]);
-        staged_ += kMaxSpansPerCommit;
         CO_TRY_OK(co_await client_.metadata.stageSpans(std::move(request)));
     }
     spans.erase(spans.begin(), spans.begin() + static_cast<std::ptrdiff_t>(from));
