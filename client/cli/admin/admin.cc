@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <filesystem>
 #include <nlohmann/json.hpp>
-#include "client/cli/admin/fsck.h"
+#include "client/admin/fsck.h"
 #include "client/cli/all.h"
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/status/disk_infos.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include <filesystem>
-#include "client/cli/admin/recover.h"
+#include "client/admin/recovery.h"
 #include "client/cli/all.h"
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/setup/plan.h"

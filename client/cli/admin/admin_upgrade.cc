@@ -3,7 +3,7 @@
 #include "client/cli/admin/admin.h"
 #include "client/cli/all.h"
 #include "client/cli/cluster/local_cluster.h"
-#include "client/cli/status/upgrade.h"
+#include "client/admin/upgrade.h"
 
 namespace skua::cli {
 

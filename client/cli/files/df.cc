@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
-#include "client/cli/status/repairs.h"
+#include "client/admin/repairs.h"
 #include "client/cli/status/waiting_space.h"
 
 namespace skua::cli {

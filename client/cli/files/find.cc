@@ -4,7 +4,7 @@
 #include <unordered_map>
 #include "client/cli/all.h"
 #include "client/cli/files/walk.h"
-#include "client/cli/status/endangered.h"
+#include "client/admin/endangered.h"
 
 namespace skua::cli {
 

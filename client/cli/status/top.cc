@@ -9,7 +9,7 @@
 #include <set>
 #include "client/cli/all.h"
 #include "client/cli/status/disk_infos.h"
-#include "client/cli/status/repairs.h"
+#include "client/admin/repairs.h"
 #include "core/base/config.h"
 #include "core/net/keys.h"
 #include "raft/messages.h"

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include "client/cli/command.h"
-#include "client/cli/status/upgrade.h"
+#include "client/admin/upgrade.h"
 
 namespace skua::cli {
 

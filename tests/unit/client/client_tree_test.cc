@@ -1,6 +1,6 @@
 // Trees that are deep or wide: time and memory grow with the work, and no faster.
 #include "client/cli/files/walk.h"
-#include "client/cli/status/endangered.h"
+#include "client/admin/endangered.h"
 #include "client/tree/undelete.h"
 #include "tests/unit/support/client_world.h"
 

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <filesystem>
 #include <fstream>
-#include "client/cli/admin/backup_file.h"
+#include "client/admin/backup_file.h"
 
 namespace skua::cli {
 namespace {

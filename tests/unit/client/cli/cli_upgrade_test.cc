@@ -1,6 +1,6 @@
 // What `skua admin upgrade` says: the truth in a sentence, and one thing to do next.
 #include <gtest/gtest.h>
-#include "client/cli/status/upgrade.h"
+#include "client/admin/upgrade.h"
 
 namespace skua::cli {
 namespace {

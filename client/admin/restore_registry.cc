@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include "client/cli/admin/backup_file.h"
-#include "client/cli/admin/recover.h"
+#include "client/admin/backup_file.h"
+#include "client/admin/recovery.h"
 #include "core/base/config.h"
 #include "core/net/keys.h"
 #include "core/net/pool.h"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 #include "client/cli/admin/admin.h"
-#include "client/cli/admin/backup_file.h"
+#include "client/admin/backup_file.h"
 #include "client/cli/all.h"
 #include "core/base/random.h"
 #include "core/base/version.h"

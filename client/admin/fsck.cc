@@ -1,6 +1,6 @@
-#include "client/cli/admin/fsck.h"
+#include "client/admin/fsck.h"
 
-#include "client/cli/admin/fsck_join.h"
+#include "client/admin/fsck_join.h"
 #include "core/wire/print.h"
 
 namespace skua::cli {

@@ -1,4 +1,4 @@
-#include "client/cli/admin/backup_file.h"
+#include "client/admin/backup_file.h"
 
 #include <fcntl.h>
 #include <fmt/chrono.h>

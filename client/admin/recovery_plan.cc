@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include <iostream>
-#include "client/cli/admin/recover.h"
+#include "client/admin/recovery.h"
 #include "core/base/config.h"
 
 namespace skua::cli {

@@ -1,4 +1,4 @@
-#include "client/cli/status/repairs.h"
+#include "client/admin/repairs.h"
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>

@@ -1,4 +1,4 @@
-#include "client/cli/admin/fsck_join.h"
+#include "client/admin/fsck_join.h"
 
 #include <algorithm>
 #include <array>

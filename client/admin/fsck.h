@@ -6,7 +6,7 @@
 
 #include <set>
 #include <string>
-#include "client/cli/status/endangered.h"
+#include "client/admin/endangered.h"
 
 namespace skua::cli {
 

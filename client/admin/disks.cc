@@ -4,7 +4,7 @@
 #include "client/cli/admin/uncommitted.h"
 #include "client/cli/all.h"
 #include "client/cli/cluster/cluster_disks.h"
-#include "client/cli/status/repairs.h"
+#include "client/admin/repairs.h"
 #include "core/data/geometry.h"
 
 namespace skua::cli {

@@ -1,4 +1,4 @@
-#include "client/cli/status/upgrade.h"
+#include "client/admin/upgrade.h"
 
 #include <fmt/format.h>
 #include <algorithm>

@@ -9,10 +9,10 @@
 #include <map>
 #include <nlohmann/json.hpp>
 #include "client/cli/admin/admin.h"
-#include "client/cli/admin/backup_file.h"
+#include "client/admin/backup_file.h"
 #include "client/cli/admin/restore_registry.h"
 #include "client/cli/all.h"
-#include "client/cli/status/endangered.h"
+#include "client/admin/endangered.h"
 
 namespace skua::cli {
 

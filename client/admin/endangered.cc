@@ -1,4 +1,4 @@
-#include "client/cli/status/endangered.h"
+#include "client/admin/endangered.h"
 
 #include <fmt/format.h>
 #include <algorithm>

@@ -1,4 +1,4 @@
-#include "client/cli/status/troubles.h"
+#include "client/admin/troubles.h"
 #include <fmt/format.h>
 #include "blocks/messages.h"
 #include "core/base/descriptors.h"

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <utility>
-#include "client/cli/admin/recover.h"
+#include "client/admin/recovery.h"
 #include "client/cli/all.h"
 #include "core/base/config.h"
 
