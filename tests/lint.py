@@ -15,7 +15,7 @@ ROLES = {"registry", "shard", "cdc", "blocks"}
 MAY = dict(CORE, raft=ALL_CORE, registry=ALL_CORE | {"raft"}, shard=ALL_CORE | {"raft"}, cdc=ALL_CORE | {"raft"}, blocks=set(ALL_CORE),
            client=set(ALL_CORE), **{"client/cli": ALL_CORE | {"client"}, "fuse": ALL_CORE | {"client"}})
 WITHOUT_DESTRUCTOR = {"InodeId", "Protocols", "RenameFlags"}
-CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "mounts", "cli")      # each uses only those before it
+CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "mounts", "admin", "cli")      # each uses only those before it
 MAX_LINES, MAX_MESSAGES = 700, 1000       # a messages.h is a list of declarations, read by looking up
 
 

@@ -14,7 +14,7 @@
 #include "core/base/durable.h"
 #include "core/data/checksum.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 namespace fs = std::filesystem;
 
@@ -52,7 +52,7 @@ Result<std::unique_ptr<BackupWriter>> BackupWriter::create(const std::string& pa
 }
 
 BackupWriter::~BackupWriter() {
-    partial_.reset(); // while the lock is held
+    if (!finished_) ::unlink(partialPath().c_str()); // while the lock is held
     ::close(file_);
 }
 
@@ -60,7 +60,7 @@ Result<> BackupWriter::write(std::string_view bytes) {
     while (!bytes.empty()) {
         const ssize_t done = ::write(file_, bytes.data(), bytes.size());
         if (done < 0 && errno == EINTR) continue;
-        if (done <= 0) return failed(path_ + ".new", "cannot be written");
+        if (done <= 0) return failed(partialPath(), "cannot be written");
         bytes.remove_prefix(static_cast<std::size_t>(done));
         bytes_ += static_cast<u64>(done);
     }
@@ -75,7 +75,7 @@ Result<> BackupWriter::frame(char kind, const T& value) {
 }
 
 Result<> BackupWriter::begin(const BackupHead& head) {
-    if (::ftruncate(file_, 0) != 0 || ::lseek(file_, 0, SEEK_SET) != 0) return failed(path_ + ".new", "cannot be written");
+    if (::ftruncate(file_, 0) != 0 || ::lseek(file_, 0, SEEK_SET) != 0) return failed(partialPath(), "cannot be written");
     bytes_ = 0;
     TRY_OK(write(kMagic));
     TRY_OK(write(kVersion));
@@ -86,9 +86,9 @@ Result<> BackupWriter::add(const BackupPart& part) { return frame('P', part); }
 
 Result<> BackupWriter::finish(const BackupEnd& end) {
     TRY_OK(frame('E', end));
-    if (::fsync(file_) != 0) return failed(path_ + ".new", "cannot be written");
-    TRY_OK(durable::rename(path_ + ".new", path_));
-    partial_->keep();
+    if (::fsync(file_) != 0) return failed(partialPath(), "cannot be written");
+    TRY_OK(durable::rename(partialPath(), path_));
+    finished_ = true;
     return Ok{};
 }
 
@@ -184,4 +184,4 @@ Result<std::string> backupToRead(const std::string& path) {
     return newest;
 }
 
-} // namespace skua::cli
+} // namespace skua::admin

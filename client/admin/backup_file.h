@@ -12,14 +12,12 @@
 #include <cstdio>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
-#include "client/cli/interrupt.h"
 #include "core/base/result.h"
 #include "core/data/backup.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 struct BackupHead {
     ClusterId cluster;
@@ -58,17 +56,18 @@ public:
     Result<> add(const BackupPart& part);
     Result<> finish(const BackupEnd& end);
     const std::string& path() const { return path_; }
+    std::string partialPath() const { return path_ + ".new"; } // for a program that removes it when a signal ends it
     u64 bytes() const { return bytes_; }
 
 private:
-    BackupWriter(std::string path, int file) : path_(std::move(path)), file_(file) { partial_.emplace(path_ + ".new"); }
+    BackupWriter(std::string path, int file) : path_(std::move(path)), file_(file) {}
     Result<> write(std::string_view bytes);
     template <class T>
     Result<> frame(char kind, const T& value);
     std::string path_;
     int file_ = -1;
     u64 bytes_ = 0;
-    std::optional<Temporary> partial_; // NAME.new, which also goes when a signal ends the program
+    bool finished_ = false;
 };
 
 struct Backup {
@@ -102,4 +101,4 @@ Result<std::string> backupToRead(const std::string& path);
 // Removes the partial backups that killed commands have left in a folder. Those that a command still writes stay.
 void removePartialBackups(const std::string& folder);
 
-} // namespace skua::cli
+} // namespace skua::admin

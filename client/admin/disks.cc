@@ -1,39 +1,85 @@
-// admin drain, undrain, remove: a disk is emptied while it works, and then taken out.
+#include "client/admin/disks.h"
+
 #include <fmt/format.h>
-#include "client/cli/admin/admin.h"
-#include "client/cli/admin/uncommitted.h"
-#include "client/cli/all.h"
-#include "client/cli/cluster/cluster_disks.h"
 #include "client/admin/repairs.h"
 #include "core/data/geometry.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 namespace {
 
 using registry::DiskState;
 
-Task<Result<>> set(Client& client, BlockServiceId disk, DiskState state) {
-    registry::SetDisk request;
-    request.id = disk;
-    request.state = state;
+constexpr u64 kListWithin = 10 * kSecond;
+
+Task<Result<bool>> anyUncommitted(Client& client, const std::vector<blocks::BlockInfo>& blocks) {
+    std::map<ShardId, shard::CountUncommitted> questions;
+    for (const blocks::BlockInfo& block : blocks)
+        if (block.id.content.shard().value < client.cluster.shards())
+            questions[block.id.content.shard()].blocks.push_back(block.id);
+    for (const auto& question : questions) {
+        const auto count = co_await client.metadata.caller().query(groupOf(question.first), question.second);
+        if (count.code() == Code::Invalid || count.code() == Code::NotSupported) continue; // an earlier release or level
+        if (!count) co_return count.error();
+        if (count->blocks > 0) co_return true;
+    }
+    co_return false;
+}
+
+// A drain does not move the blocks of files that are still being written, because no shard lists them yet. A disk that does not
+// respond passes, because it serves no writer anyway; so do shards of earlier releases, which cannot tell.
+Task<Result<>> checkNoUncommittedBlocks(Client& client, BlockServiceId disk) {
+    blocks::ListBlocks list;
+    list.service = disk;
+    list.limit = blocks::kMaxIdsPerMessage;
+    for (;;) {
+        const auto listed = co_await client.services.ask(disk, list, Buffer(), kListWithin);
+        if (!listed || listed->reply.blocks.empty()) co_return Ok{};
+        CO_TRY(const bool any, co_await anyUncommitted(client, listed->reply.blocks));
+        if (any) break;
+        if (listed->reply.end) co_return Ok{};
+        list.after = listed->reply.blocks.back().id;
+    }
+    co_return Error(
+        Code::NotPermitted,
+        fmt::format("{} has blocks of a file that is still being written; try again in a minute, or when the writer has "
+                    "finished (if it was killed, in an hour)",
+                    client.services.describe(disk)));
+}
+
+} // namespace
+
+Task<Result<std::vector<NamedDisk>>> findDisks(Client& client, std::string text) {
+    CO_TRY_OK(co_await client.cluster.refresh());
+    co_return disksNamed(client.cluster.map(), text);
+}
+
+Task<Result<>> setDisk(Client& client, BlockServiceId disk, DiskState state) {
+    const registry::SetDisk request{disk, state, {}};
     CO_TRY_OK(co_await client.metadata.caller().mutate(kRegistryGroup, request));
     co_return Ok{};
 }
 
-// If the root's shard is away, the map's scheme is used instead. That one can be a few seconds old.
-Task<> learnRootPolicy(Client& client) {
-    const net::CallerLimits usual = client.metadata.caller().limits();
-    net::CallerLimits brief = usual;
-    brief.total_ns = 3 * kSecond;
-    client.metadata.caller().setLimits(brief);
-    (void)co_await client.metadata.policyOf(kRoot, true);
-    client.metadata.caller().setLimits(usual);
-    co_return Ok{};
+Task<Result<NamedDisk>> declareDisk(Client& client, std::string text, DiskState state, bool force) {
+    CO_TRY_OK(co_await client.cluster.refresh());
+    CO_TRY(const registry::DiskRow disk, diskNamed(client.cluster.map(), text));
+    std::string name = "disk " + std::to_string(disk.id.value);
+    if (const auto* server = serverWithId(client.cluster.map(), disk.server)) name += " of " + server->name;
+    const client::Service* service = client.cluster.service(disk.id);
+    if (state == DiskState::kDead && !force && service && service->up)
+        co_return Error(Code::NotPermitted,
+                        name +
+                            " responds. If it is declared dead, its blocks count as lost; to keep only new blocks away, use "
+                            "set-read-only. --force declares it dead anyway");
+    CO_TRY_OK(co_await setDisk(client, disk.id, state));
+    co_return NamedDisk{disk, name};
 }
 
-// A drain must leave enough failure domains to write files with the root directory's policy.
-Result<> checkDomainsLeft(Client& client, const std::vector<NamedDisk>& leaving) {
+Task<Result<std::string>> checkDrain(Client& client, std::vector<NamedDisk> leaving) {
+    // If the root's shard is away, the map's scheme is used instead. That one can be a few seconds old.
+    const net::CallerLimits usual = limitRequests(client, 3 * kSecond);
+    (void)co_await client.metadata.policyOf(kRoot, true);
+    client.metadata.caller().setLimits(usual);
     std::set<std::string> before, after;
     for (const auto& [id, disk] : client.cluster.services()) {
         if (disk.state != DiskState::kUp) continue;
@@ -42,51 +88,16 @@ Result<> checkDomainsLeft(Client& client, const std::vector<NamedDisk>& leaving)
     }
     const Policy& policy = client.metadata.lastPolicyOf(kRoot);
     const Geometry g = geometry::choose(policy, geometry::maxSpan(policy));
-    if (after == before || after.size() >= g.blocks()) return Ok{};
+    if (after == before || after.size() >= g.blocks()) co_return std::string();
     const std::string left = fmt::format("the scheme {}+{} needs {} failure domains, and this drain leaves {}", g.data, g.parity,
                                          g.blocks(), after.size());
     if (after.size() < client::leastDomains(g))
-        return Error(Code::NotPermitted, left + ", so no file could be written; add a disk first");
-    print(fmt::format("warning: {}; until you add a disk, the drain cannot finish and new files miss blocks\n", left));
-    return Ok{};
+        co_return Error(Code::NotPermitted, left + ", so no file could be written; add a disk first");
+    co_return left;
 }
 
-Task<Result<>> drain(Client& client, std::string text) {
-    CO_TRY_OK(co_await client.cluster.refresh());
-    CO_TRY(const auto disks, disksNamed(client.cluster.map(), text));
-    co_await learnRootPolicy(client);
-    CO_TRY_OK(checkDomainsLeft(client, disks));
-    for (const NamedDisk& disk : disks) {
-        if (disk.row.state == DiskState::kDead) {
-            print(fmt::format("{} is dead and needs no drain: the cluster rebuilds its blocks on other disks\n", disk.text));
-            continue;
-        }
-        CO_TRY_OK(co_await set(client, disk.row.id, DiskState::kDraining));
-        print(
-            fmt::format("{}: its blocks move to other disks, and it takes no new ones; `skua status` says how far it is, and "
-                        "when it can be taken out\n",
-                        disk.text));
-    }
-    co_return Ok{};
-}
-
-Task<Result<>> undrain(Client& client, std::string text) {
-    CO_TRY_OK(co_await client.cluster.refresh());
-    CO_TRY(const auto disks, disksNamed(client.cluster.map(), text));
-    for (const NamedDisk& disk : disks) {
-        if (disk.row.state != DiskState::kDraining) {
-            print(disk.text + " is not being drained\n");
-            continue;
-        }
-        CO_TRY_OK(co_await set(client, disk.row.id, DiskState::kUp));
-        print(disk.text + ": takes blocks again, and keeps those that it has\n");
-    }
-    co_return Ok{};
-}
-
-Task<Result<>> remove(Client& client, std::string text) {
-    CO_TRY_OK(co_await client.cluster.refresh());
-    CO_TRY(const auto disks, disksNamed(client.cluster.map(), text));
+Task<Result<std::vector<NamedDisk>>> removableDisks(Client& client, std::string text) {
+    CO_TRY(const auto disks, co_await findDisks(client, text));
     std::vector<BlockServiceId> ids;
     for (const NamedDisk& disk : disks) {
         ids.push_back(disk.row.id);
@@ -106,74 +117,18 @@ Task<Result<>> remove(Client& client, std::string text) {
         if (repairs.referred.contains(disk.row.id.value))
             co_return Error(Code::NotPermitted,
                             disk.text + " still has blocks of files: `skua status` says how far it is, and what it waits for");
-    for (const NamedDisk& disk : disks) {
-        CO_TRY_OK(co_await set(client, disk.row.id, DiskState::kRemoved));
-        // The folder of a dead disk may hold its replacement by now.
-        if (disk.row.state == DiskState::kDead) print(disk.text + ": removed.\n");
-        else print(disk.text + ": removed. To use it again, empty its folder and format it anew: `skua-blocks format`\n");
-    }
-    co_return Ok{};
+    co_return disks;
 }
 
-// Servers of which no disk is left when the named ones are gone.
-std::vector<std::string> emptied(const registry::ClusterMap& map, const std::string& text) {
-    const auto named = disksNamed(map, text);
+std::vector<std::string> emptiedServers(const registry::ClusterMap& map, const std::string& text) {
     std::vector<std::string> names;
+    const auto named = disksNamed(map, text);
+    if (!named) return names;
     for (const auto& server : map.servers) {
-        u64 disks = 0, gone = 0;
-        for (const auto& disk : map.disks) disks += disk.server == server.id;
-        if (named)
-            for (const NamedDisk& disk : *named) gone += disk.row.server == server.id;
-        if (gone > 0 && gone == disks) names.push_back(server.name);
+        const auto gone = std::ranges::count(*named, server.id, [](const NamedDisk& disk) { return disk.row.server; });
+        if (gone > 0 && gone == std::ssize(disksOf(map, server.id))) names.push_back(server.name);
     }
     return names;
 }
 
-} // namespace
-
-int removeDisks(client::Process& process, const std::string& text) {
-    const registry::ClusterMap before = process.client().cluster.map();
-    const int code = withClusterKey(process, [&](Client& client, net::Pool&) { return remove(client, text); });
-    if (code != kFine) return code;
-    for (const std::string& server : emptied(before, text)) {
-        const auto said = retireServer(process.config().file(), server);
-        if (!said) return fail(said.error());
-        if (!said->empty()) print(*said + "\n");
-    }
-    return kFine;
-}
-
-Result<std::vector<NamedDisk>> disksNamed(const registry::ClusterMap& map, const std::string& text) {
-    std::vector<NamedDisk> found;
-    for (const auto& d : map.disks)
-        for (const auto& s : map.servers)
-            if (d.server == s.id && (std::to_string(d.id.value) == text || s.name == text))
-                found.push_back({d, fmt::format("disk {} of {}", d.id.value, s.name)});
-    if (found.empty())
-        return Error(Code::Invalid,
-                     "there is no disk or server " + text + ": `skua admin servers` lists servers and their disks");
-    return found;
-}
-
-void addAdminDrain(Commands& all) {
-    struct Verb {
-        const char *name, *help;
-        Task<Result<>> (*run)(Client&, std::string);
-    };
-    for (const Verb& v :
-         {Verb{"admin drain", "Moves all blocks of a disk to others, so that it can be taken out", drain},
-          Verb{"admin undrain", "A disk that is being drained stays after all", undrain},
-          Verb{"admin remove", "Forgets a disk that is dead or drained, and that nothing needs any more", nullptr}}) {
-        auto disk = std::make_shared<std::string>();
-        const auto run = v.run;
-        Flags& f = all.add(v.name, v.help, std::string("skua ") + v.name + " 3", [&all, disk, run] {
-            return withProcess(all.settings, [&](client::Process& process) {
-                if (!run) return removeDisks(process, *disk);
-                return withClusterKey(process, [&](Client& client, net::Pool&) { return run(client, *disk); });
-            });
-        });
-        f.positional("DISK", *disk, "Its number, as in `skua admin servers`; or a server: all its disks");
-    }
-}
-
-} // namespace skua::cli
+} // namespace skua::admin

@@ -3,20 +3,18 @@
 #include <fmt/format.h>
 #include <algorithm>
 
-namespace skua::cli {
+namespace skua::admin {
 
 namespace {
 
 constexpr u32 kPastTheLast = 8; // ids above the highest that the map names: those disks may have been removed
-constexpr u64 kShardsAtOnce = 8;
 
 struct Asking {
-    client::Client& client;
+    Client& client;
     const u64 end; // 0: none
-    const std::function<void(const shard::EndangeredContent&)>& each;
+    const std::function<void(const EndangeredPart&)>& each;
     const Silent silent;
     Endangered found;
-    Semaphore permits{kShardsAtOnce};
 };
 
 // Dead disks, and removed ones: the map does not name those any more.
@@ -36,8 +34,6 @@ std::vector<BlockServiceId> lostDisks(client::Cluster& cluster, Silent silent) {
 }
 
 Task<> askShard(Asking& all, ShardId shard) {
-    auto permit = all.permits.acquire();
-    co_await permit;
     shard::Endangered request;
     ContentId last;
     bool last_unreadable = false;
@@ -60,7 +56,7 @@ Task<> askShard(Asking& all, ShardId shard) {
             all.found.unreadable += c.unreadable > 0 && !last_unreadable;
             last_unreadable = last_unreadable || c.unreadable > 0;
             last = c.content;
-            if (all.each) all.each(c);
+            if (all.each) all.each({c.content, c.spans, c.unreadable});
         }
         if (reply->end) break;
         if (std::pair(reply->content, reply->offset) <= std::pair(request.content, request.offset)) {
@@ -70,7 +66,6 @@ Task<> askShard(Asking& all, ShardId shard) {
         request.content = reply->content;
         request.offset = reply->offset;
     }
-    all.permits.release();
     if (why.empty()) co_return Ok{};
     all.found.complete = false;
     all.found.unjudged.insert(fmt::format("shard {}: {}", shard.value, why));
@@ -91,13 +86,11 @@ std::string Endangered::text() const {
     return text;
 }
 
-Task<Endangered> findEndangered(client::Client& client, u64 limit_ns, std::function<void(const shard::EndangeredContent&)> each,
-                                Silent silent) {
+Task<Endangered> findEndangered(Client& client, u64 limit_ns, std::function<void(const EndangeredPart&)> each, Silent silent) {
     Asking all{client, limit_ns == 0 ? 0 : client.clock.now().value + limit_ns, each, silent, {}};
-    TaskGroup shards;
-    for (u16 s = 0; s < client.cluster.shards(); s++) shards.spawn(askShard(all, ShardId{s}));
-    co_await shards.all();
+    const std::function<Task<>(ShardId)> ask = [&](ShardId shard) { return askShard(all, shard); };
+    co_await forEachShard(client, ask);
     co_return std::move(all.found);
 }
 
-} // namespace skua::cli
+} // namespace skua::admin

@@ -7,9 +7,9 @@
 #include <functional>
 #include <set>
 #include <string>
-#include "client/client.h"
+#include "client/admin/calls.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 struct Endangered {
     u64 contents = 0;   // files, and their past versions
@@ -21,11 +21,15 @@ struct Endangered {
     // "12 files or past versions miss blocks ..."; empty: none.
     std::string text() const;
 };
+// Consecutive spans of one content.
+struct EndangeredPart {
+    ContentId content;
+    u64 spans = 0, unreadable = 0; // those that miss a block, and those of them that cannot be read
+};
 enum class Silent { kWillReturn, kIsLost }; // how a disk counts that does not answer
 // Asks all shards, several at once, for at most `limit_ns` (0: to the end). `each` may be null; it hears of a long content
 // several times.
-Task<Endangered> findEndangered(client::Client& client, u64 limit_ns,
-                                std::function<void(const shard::EndangeredContent&)> each = {},
+Task<Endangered> findEndangered(Client& client, u64 limit_ns, std::function<void(const EndangeredPart&)> each = {},
                                 Silent silent = Silent::kWillReturn);
 
-} // namespace skua::cli
+} // namespace skua::admin

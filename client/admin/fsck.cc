@@ -3,9 +3,7 @@
 #include "client/admin/fsck_join.h"
 #include "core/wire/print.h"
 
-namespace skua::cli {
-
-using client::Client;
+namespace skua::admin {
 
 namespace {
 
@@ -95,10 +93,7 @@ Task<Result<>> judgeAllTotals(Client& client, Fsck& found) {
     std::set<u16> left;
     for (u16 s = 0; s < client.cluster.shards(); s++) left.insert(s);
     for (int n = 0; n < kLooks && !left.empty(); n++) {
-        if (n > 0) {
-            Sleep nap(client.clock, kSecond);
-            co_await nap;
-        }
+        if (n > 0) co_await sleepFor(client.clock, kSecond);
         for (auto at = left.begin(); at != left.end();) {
             CO_TRY(const bool judged, co_await judgeTotals(client, *at, found));
             at = judged ? left.erase(at) : std::next(at);
@@ -110,7 +105,8 @@ Task<Result<>> judgeAllTotals(Client& client, Fsck& found) {
 
 } // namespace
 
-Task<Result<>> fsck(Client& client, Fsck& found) {
+Task<Result<Fsck>> fsck(Client& client) {
+    Fsck found;
     CO_TRY_OK(co_await askRegistry(client, found));
     Findings suspicious;
     std::set<std::string> own; // what the shards say of their own rows
@@ -130,15 +126,14 @@ Task<Result<>> fsck(Client& client, Fsck& found) {
         }
         if (suspicious.empty() && (own.empty() || n > 0)) break;
         if (n + 1 == kLooks) break;
-        Sleep nap(client.clock, kSecond);
-        co_await nap;
+        co_await sleepFor(client.clock, kSecond);
     }
     found.problems.merge(own);
     for (const auto& [_, words] : suspicious) found.problems.insert(words);
     CO_TRY_OK(co_await judgeAllTotals(client, found));
     found.endangered = co_await findEndangered(client, 0);
     for (const auto& shard : found.endangered.unjudged) found.unjudged.insert("files that miss blocks, on " + shard);
-    co_return Ok{};
+    co_return found;
 }
 
-} // namespace skua::cli
+} // namespace skua::admin

@@ -8,14 +8,14 @@
 #include <string>
 #include "client/admin/endangered.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 struct Fsck {
     std::set<std::string> problems;
     std::set<std::string> unjudged; // what could not be checked, and why: no problem
     Endangered endangered;          // files that miss blocks: a problem if they cannot be read
 };
-// Unavailable and the like: a group did not answer, and `found` is not all.
-Task<Result<>> fsck(client::Client& client, Fsck& found);
+// Unavailable and the like: a group did not answer.
+Task<Result<Fsck>> fsck(Client& client);
 
-} // namespace skua::cli
+} // namespace skua::admin

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include "client/cli/command.h"
+#include "client/wording.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 namespace {
 
@@ -72,7 +72,7 @@ bool FsckJoin::take(std::string_view fact) {
     if (word != "busy") return false;
     std::array<i64, 3> n{};
     if (!numbers(rest, n) || rest.empty()) return true; // a message on its way: what it will change is gone in the next look
-    const std::string name = shellQuoted(std::string(rest.substr(1)));
+    const std::string name = client::shellQuoted(std::string(rest.substr(1)));
     locks_[TxnId{id(n[0])}].emplace(fact, (n[2] == 0 ? "the name " : "the past name ") + name + " in directory " +
                                               std::to_string(id(n[1])) + " is locked by transaction " + std::to_string(id(n[0])) +
                                               ", which has ended");
@@ -145,4 +145,4 @@ Findings FsckJoin::findings() const {
     return out;
 }
 
-} // namespace skua::cli
+} // namespace skua::admin

@@ -19,7 +19,7 @@
 #include <vector>
 #include "core/base/types.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 // What it is about and how far it is off -> in words, with the numbers of this look.
 using Findings = std::map<std::string, std::string>;
@@ -48,4 +48,4 @@ private:
     std::map<TxnId, Findings> locks_;
 };
 
-} // namespace skua::cli
+} // namespace skua::admin

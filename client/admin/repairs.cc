@@ -2,37 +2,23 @@
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/cli/command.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 namespace {
 
-constexpr u64 kShardsAtOnce = 8;
-
-struct Asking {
-    client::Client& client;
-    const std::vector<BlockServiceId> disks;
-    RepairReport found;
-    Semaphore permits{kShardsAtOnce};
-};
-
-Task<> askShard(Asking& all, ShardId shard) {
-    auto permit = all.permits.acquire();
-    co_await permit;
+Task<> askShard(Client& client, ShardId shard, const std::vector<BlockServiceId>& disks, RepairReport& r) {
     shard::GetRepairs ask;
-    ask.disks = all.disks;
-    const auto reply = co_await all.client.metadata.caller().query(groupOf(shard), std::move(ask));
+    ask.disks = disks;
+    const auto reply = co_await client.metadata.caller().query(groupOf(shard), std::move(ask));
     shard::GetMoves about;
-    const auto moves = co_await all.client.metadata.caller().query(groupOf(shard), about);
-    all.permits.release();
-    RepairReport& r = all.found;
+    const auto moves = co_await client.metadata.caller().query(groupOf(shard), about);
     if (moves) { // an earlier release moves nothing
         r.moves.under_way += moves->under_way;
         r.moves.blocks_per_hour += moves->blocks_per_hour;
         r.moves.bytes_per_s += moves->bytes_per_s;
     }
-    if (!reply || reply->referred.size() != all.disks.size()) {
+    if (!reply || reply->referred.size() != disks.size()) {
         r.known = r.complete = false;
         co_return Ok{};
     }
@@ -43,8 +29,8 @@ Task<> askShard(Asking& all, ShardId shard) {
     r.spans_per_hour += reply->spans_per_hour;
     r.bytes_per_s += reply->bytes_per_s;
     r.complete = r.complete && reply->complete;
-    for (std::size_t i = 0; i < all.disks.size(); i++)
-        if (reply->referred[i]) r.referred.insert(all.disks[i].value);
+    for (std::size_t i = 0; i < disks.size(); i++)
+        if (reply->referred[i]) r.referred.insert(disks[i].value);
     co_return Ok{};
 }
 
@@ -56,12 +42,11 @@ std::string inWords(u64 seconds) {
 
 } // namespace
 
-Task<RepairReport> askRepairs(client::Client& client, std::vector<BlockServiceId> disks) {
-    Asking all{client, std::move(disks), {}};
-    TaskGroup shards;
-    for (u16 s = 0; s < client.cluster.shards(); s++) shards.spawn(askShard(all, ShardId{s}));
-    co_await shards.all();
-    co_return std::move(all.found);
+Task<RepairReport> askRepairs(Client& client, std::vector<BlockServiceId> disks) {
+    RepairReport found;
+    const std::function<Task<>(ShardId)> ask = [&](ShardId shard) { return askShard(client, shard, disks, found); };
+    co_await forEachShard(client, ask);
+    co_return found;
 }
 
 u64 RepairReport::secondsLeft() const {
@@ -72,7 +57,7 @@ std::string RepairReport::text() const {
     std::string text;
     if (spans > 0) {
         text += fmt::format("repair: {}{} {} of files to go", complete ? "" : "at least ", spans, spans == 1 ? "part" : "parts");
-        if (bytes_per_s > 0) text += fmt::format(", {} a second", humanBytes(bytes_per_s));
+        if (bytes_per_s > 0) text += fmt::format(", {} a second", client::humanBytes(bytes_per_s));
         if (const u64 left = secondsLeft()) text += fmt::format(", about {} left", inWords(left));
         text += "\n";
     }
@@ -120,12 +105,11 @@ std::set<u32> forgetLost(registry::ClusterMap& map, const RepairReport& repairs,
             gone.insert(disk.id.value);
     std::erase_if(map.disks, [&](const registry::DiskRow& disk) { return gone.contains(disk.id.value); });
     std::erase_if(map.servers, [&](const registry::ServerRow& server) {
-        if (server.role != registry::ServerRole::kBlocks) return false;
-        const auto hint = cluster.serverHints().find(server.id.value);
-        if (hint == cluster.serverHints().end() || hint->second.up) return false;
-        return std::ranges::none_of(map.disks, [&](const registry::DiskRow& disk) { return disk.server == server.id; });
+        const Hints& hints = cluster.serverHints();
+        return server.role == registry::ServerRole::kBlocks && hints.contains(server.id.value) && !hintIfUp(hints, server.id) &&
+               disksOf(map, server.id).empty();
     });
     return gone;
 }
 
-} // namespace skua::cli
+} // namespace skua::admin

@@ -4,22 +4,24 @@
 #include <nlohmann/json_fwd.hpp>
 #include <set>
 #include <string>
-#include "client/client.h"
+#include "client/admin/calls.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 struct RepairReport {
     u64 spans = 0, blocked = 0, unreadable = 0, under_way = 0; // as in shard::GetRepairs
     u64 spans_per_hour = 0, bytes_per_s = 0;
-    shard::GetMoves::Reply moves{}; // rebalancing
-    bool complete = true;           // all shards have answered, and have looked at everything
-    bool known = true;              // all shards have answered
-    std::set<u32> referred;         // of the disks that were asked about: a span has a block there
-    u64 secondsLeft() const;        // 0: that cannot be said yet
-    std::string text() const;       // lines for `skua status`; empty: nothing is repaired
+    struct {
+        u64 under_way = 0, blocks_per_hour = 0, bytes_per_s = 0;
+    } moves{};                // rebalancing
+    bool complete = true;     // all shards have answered, and have looked at everything
+    bool known = true;        // all shards have answered
+    std::set<u32> referred{}; // of the disks that were asked about: a span has a block there
+    u64 secondsLeft() const;  // 0: that cannot be said yet
+    std::string text() const; // lines for `skua status`; empty: nothing is repaired
     nlohmann::json json() const;
 };
-Task<RepairReport> askRepairs(client::Client& client, std::vector<BlockServiceId> disks);
+Task<RepairReport> askRepairs(Client& client, std::vector<BlockServiceId> disks);
 
 // Takes out of the map what nobody misses: dead disks that no span has a block on, and servers of blocks that are away and have
 // no other disks. The ids of these disks.
@@ -27,4 +29,4 @@ std::set<u32> forgetLost(registry::ClusterMap& map, const RepairReport& repairs,
 // Disks that are dead, or being drained.
 std::vector<BlockServiceId> disksToEmpty(const registry::ClusterMap& map);
 
-} // namespace skua::cli
+} // namespace skua::admin

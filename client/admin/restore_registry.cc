@@ -1,16 +1,9 @@
-#include "client/cli/admin/restore_registry.h"
+#include "client/admin/backup.h"
 
 #include <fmt/format.h>
 #include <algorithm>
-#include <map>
-#include <optional>
-#include "client/admin/backup_file.h"
-#include "client/admin/recovery.h"
-#include "core/base/config.h"
-#include "core/net/keys.h"
-#include "core/net/pool.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 namespace {
 
@@ -62,19 +55,12 @@ Task<Result<>> formRegistry(net::Pool& pool, RegistryServers servers, registry::
             co_return Error(Code::Invalid,
                             fmt::format("two registry servers are called {}; give each its own name", server.name));
     config.awaits_restore = true;
-    const std::string format = wire::encode(raft::HostRequest{registry::formatOfRegistry(std::move(config), stores)});
-    for (const RegistryServer& server : servers.found) { // an earlier release would take the request, and not understand it
-        net::Message probe;
-        probe.kind = net::Kind::kHost;
-        probe.body = wire::encode(raft::HostRequest{raft::HostStatus{}});
-        probe.level = kLevel;
-        CO_TRY_OK(co_await pool.call(server.address, std::move(probe), 10 * kSecond));
-    }
+    const raft::Format format = registry::formatOfRegistry(std::move(config), stores);
+    const raft::HostStatus probe;
+    for (const RegistryServer& server : servers.found) // an earlier release would take the request, and not understand it
+        CO_TRY_OK(co_await askServer(pool, server.address, probe, 10 * kSecond, kLevel));
     for (const RegistryServer& server : servers.found) {
-        net::Message message;
-        message.kind = net::Kind::kHost;
-        message.body = format;
-        const auto done = co_await pool.call(server.address, std::move(message), 10 * kSecond);
+        const auto done = co_await askServer(pool, server.address, format, 10 * kSecond);
         if (done) continue;
         if (done.code() == Code::Exists)
             co_return Error(Code::Exists,
@@ -82,34 +68,35 @@ Task<Result<>> formRegistry(net::Pool& pool, RegistryServers servers, registry::
                                         "loses less, or move its folder away and restart it",
                                         server.name, server.address.text));
         co_return Error(done.code(), fmt::format("{} has not joined the new registry ({}); run this command again", server.name,
-                                                 told(done.error())));
+                                                 client::told(done.error())));
     }
     co_return Ok{};
 }
 
-Task<Result<>> makeRegistry(Ring& ring, net::Pool& pool, std::vector<std::string> addresses, std::string path,
-                            ClusterId cluster) {
+} // namespace
+
+Task<Result<>> makeRegistryIfMissing(Clock& clock, net::Pool& pool, std::vector<std::string> addresses, std::string path,
+                                     ClusterId cluster) {
     // Servers that run with --format make a registry by themselves. Two different ones must never begin, so they come first.
     const u64 precedence = (addresses.size() - 1) * registry::kFormatPrecedence + kFormatTakesNs;
-    const Monotonic begun = ring.now();
+    const Monotonic begun = clock.now();
     std::optional<Monotonic> complete_since;
     RegistryServers servers;
-    while (!complete_since || ring.now().value < complete_since->value + precedence) {
+    while (!complete_since || clock.now().value < complete_since->value + precedence) {
         servers = co_await askRegistryServers(pool, addresses);
         if (2 * servers.members() > addresses.size()) co_return Ok{};
-        if (servers.found.empty() && ring.now().value > begun.value + kServersStartNs) co_return Ok{};
+        if (servers.found.empty() && clock.now().value > begun.value + kServersStartNs) co_return Ok{};
         if (!servers.silent.empty()) {
             complete_since.reset();
-            if (!servers.found.empty() && ring.now().value > begun.value + kServersStartNs)
+            if (!servers.found.empty() && clock.now().value > begun.value + kServersStartNs)
                 co_return Error(Code::Unavailable,
                                 fmt::format("the registry server at {} does not answer. Start it, or remove it from "
                                             "`registry` in skua.conf on all machines",
                                             servers.silent));
         } else if (!complete_since) {
-            complete_since = ring.now();
+            complete_since = clock.now();
         }
-        Sleep nap(ring, kLookAgainNs);
-        co_await nap;
+        co_await sleepFor(clock, kLookAgainNs);
     }
     CO_TRY(registry::RegistryConfig config, configInBackup(path));
     if (config.cluster != cluster)
@@ -119,21 +106,4 @@ Task<Result<>> makeRegistry(Ring& ring, net::Pool& pool, std::vector<std::string
     co_return co_await formRegistry(pool, std::move(servers), std::move(config));
 }
 
-} // namespace
-
-Result<> makeRegistryIfMissing(const Settings& settings, const std::string& backup_path) {
-    // The command reports what is wrong with these when it connects.
-    const auto config = Config::find(settings.config);
-    if (!config) return Ok{};
-    const auto addresses = config->registry();
-    const auto keys = net::Keys::load(config->path("cluster_key"));
-    if (!addresses || addresses->empty() || !keys) return Ok{};
-
-    auto ring = Ring::makeOrExit();
-    net::Pool pool(*ring, net::Credentials::server(*keys, "skua admin"));
-    Result<> made = runBlocking(*ring, makeRegistry(*ring, pool, *addresses, backup_path, keys->cluster()));
-    (void)runBlocking(*ring, pool.stop());
-    return made;
-}
-
-} // namespace skua::cli
+} // namespace skua::admin

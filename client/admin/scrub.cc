@@ -1,58 +1,29 @@
-// admin scrub --now: reads a whole disk at once. Servers do the same slowly all the time (blocks/work/scrub.cc).
-#include <fmt/format.h>
-#include <map>
-#include <nlohmann/json.hpp>
-#include <set>
-#include "blocks/messages.h"
-#include "client/cli/admin/admin.h"
-#include "client/cli/all.h"
-#include "client/cli/progress.h"
-#include "core/net/group_caller.h"
-#include "core/net/pool.h"
+#include "client/admin/scrub.h"
 
-namespace skua::cli {
+#include "client/admin/disks.h"
+
+namespace skua::admin {
 
 namespace {
 
 constexpr u64 kAnswerLimit = 60 * kSecond; // a disk may need many seconds for a sector that it cannot read
 
-struct Scrubbed { // of one disk
-    NamedDisk disk;
-    net::Address address;
-    u64 blocks = 0, bytes = 0, missing = 0;
-    std::set<BlockId> damaged;
-};
-
-template <class R>
-Task<Result<typename R::Reply>> askDisk(net::Pool& pool, net::Address to, R request) {
-    net::Message message;
-    message.kind = net::Kind::kBlocks;
-    message.body = net::encodeRequest(request);
-    CO_TRY(net::Message answer, co_await pool.call(std::move(to), std::move(message), kAnswerLimit));
-    typename R::Reply reply;
-    if (!wire::decode(answer.body, reply)) co_return Error(Code::Invalid, "the answer does not decode");
-    co_return reply;
-}
-
 // The shards have them written again.
 Task<Result<>> report(Client& client, BlockServiceId disk, std::vector<BlockId> blocks) {
-    std::map<ShardId, std::vector<BlockId>> by_shard;
-    for (const BlockId& id : blocks) by_shard[id.content.shard()].push_back(id);
-    for (auto& [shard, some] : by_shard) {
-        const GroupId group = groupOf(shard);
-        shard::ReportBad bad;
+    std::map<ShardId, shard::ReportBad> reports;
+    for (const BlockId& id : blocks) reports[id.content.shard()].blocks.push_back(id);
+    for (auto& [shard, bad] : reports) {
         bad.service = disk;
-        bad.blocks = std::move(some);
-        CO_TRY_OK(co_await client.metadata.caller().mutate(group, std::move(bad)));
+        CO_TRY_OK(co_await client.metadata.caller().mutate(groupOf(shard), bad));
     }
     co_return Ok{};
 }
 
-Task<Result<>> readAll(Client& client, net::Pool& pool, Scrubbed& s, Progress& progress) {
+Task<Result<>> readAll(Client& client, net::Pool& pool, Scrubbed& s, const std::function<void(u64, u64)>& progress) {
     blocks::VerifyBlocks ask;
     ask.service = s.disk.row.id;
     for (bool end = false; !end;) {
-        const auto part = co_await askDisk(pool, s.address, ask);
+        const auto part = co_await askServer(pool, s.address, ask, kAnswerLimit);
         if (part.code() == Code::Invalid)
             co_return Error(Code::NotSupported, "its server runs an earlier release, which cannot do this");
         CO_TRY_OK(part);
@@ -61,8 +32,7 @@ Task<Result<>> readAll(Client& client, net::Pool& pool, Scrubbed& s, Progress& p
         s.blocks += part->blocks;
         s.bytes += part->bytes;
         s.damaged.insert(part->bad.begin(), part->bad.end());
-        progress.files += part->blocks;
-        progress.bytes += part->bytes;
+        progress(part->blocks, part->bytes);
         CO_TRY_OK(co_await report(client, s.disk.row.id, part->bad));
     }
     co_return Ok{};
@@ -87,7 +57,7 @@ Task<Result<>> findMissingOf(Client& client, net::Pool& pool, Scrubbed& s, Conte
                 if (block.service == have.service && !block.bad) have.blocks.push_back(block.id);
         }
         if (have.blocks.empty()) continue;
-        CO_TRY(const auto there, co_await askDisk(pool, s.address, have));
+        CO_TRY(const auto there, co_await askServer(pool, s.address, have, kAnswerLimit));
         std::vector<BlockId> missing;
         for (std::size_t i = 0; i < std::min(there.have.size(), have.blocks.size()); i++)
             if (!there.have[i] && !s.damaged.contains(have.blocks[i])) missing.push_back(have.blocks[i]);
@@ -115,75 +85,26 @@ Task<Result<>> findMissing(Client& client, net::Pool& pool, Scrubbed& s) {
     co_return Ok{};
 }
 
-Task<Result<>> scrub(Client& client, net::Pool& pool, std::string text, std::vector<Scrubbed>& all) {
-    CO_TRY_OK(co_await client.cluster.refresh());
-    const registry::ClusterMap& map = client.cluster.map();
-    CO_TRY(const auto disks, disksNamed(map, text));
-    Progress progress(client.clock);
-    progress.counted = "blocks";
+} // namespace
+
+Task<Result<std::vector<Scrubbed>>> disksToScrub(Client& client, std::string text) {
+    CO_TRY(const auto disks, co_await findDisks(client, text));
+    std::vector<Scrubbed> all;
     for (const NamedDisk& disk : disks) {
         const client::Service* known = client.cluster.service(disk.row.id);
         const bool replaced = disks.size() > 1 && disk.row.state == registry::DiskState::kDead;
         if (replaced && (!all.empty() || &disk != &disks.back())) continue;
         if (!known || !known->up) co_return Error(Code::Unavailable, disk.text + " does not answer");
-        progress.bytes_total += known->used;
-        all.push_back({.disk = disk, .address = known->address, .damaged = {}});
+        all.push_back({disk, known->address, known->used});
     }
-    progress.start();
-    Result<> done = Ok{};
-    for (Scrubbed& s : all) {
-        done = co_await readAll(client, pool, s, progress);
-        if (done) done = co_await findMissing(client, pool, s);
-        if (done) continue;
-        done = Error(done.code(), s.disk.text + ": " + told(done.error()));
-        break;
-    }
-    co_await progress.stop();
-    co_return done;
+    co_return all;
 }
 
-int show(const std::vector<Scrubbed>& all, bool as_json) {
-    bool fine = true;
-    nlohmann::json json = nlohmann::json::array();
-    for (const Scrubbed& s : all) {
-        fine = fine && s.damaged.size() + s.missing == 0;
-        if (as_json) {
-            json.push_back({{"disk", s.disk.row.id.value},
-                            {"blocks", s.blocks},
-                            {"bytes", s.bytes},
-                            {"damaged", s.damaged.size()},
-                            {"missing", s.missing}});
-            continue;
-        }
-        std::string text = fmt::format("{}: {} blocks read, {}", s.disk.text, s.blocks, humanBytes(s.bytes));
-        if (s.damaged.size() + s.missing == 0) text += "; all blocks are there, and whole\n";
-        else text += fmt::format("; {} damaged, {} missing\n", s.damaged.size(), s.missing);
-        print(text);
-    }
-    if (as_json) print(json);
-    else if (!fine) print("The cluster writes these blocks again from the others of their files; `skua status` shows it.\n");
-    return fine ? kFine : kFailed;
+Task<Result<>> scrub(Client& client, net::Pool& pool, Scrubbed& s, const std::function<void(u64, u64)>& progress) {
+    Result<> done = co_await readAll(client, pool, s, progress);
+    if (done) done = co_await findMissing(client, pool, s);
+    if (!done) co_return Error(done.code(), s.disk.text + ": " + client::told(done.error()));
+    co_return Ok{};
 }
 
-} // namespace
-
-void addAdminScrub(Commands& all) {
-    struct Options {
-        std::string disk;
-        bool now = false, json = false;
-    };
-    auto o = std::make_shared<Options>();
-    Flags& f = all.add("admin scrub", "Reads all blocks of a disk and verifies them", "skua admin scrub --now 3", [&all, o] {
-        if (!o->now) return usage("servers read all their blocks in the background; --now reads those of one disk at once");
-        std::vector<Scrubbed> found;
-        const int code = withProcess(all.settings, [&](client::Process& process) {
-            return withClusterKey(process, [&](Client& client, net::Pool& pool) { return scrub(client, pool, o->disk, found); });
-        });
-        return code == kFine ? show(found, o->json) : code;
-    });
-    f.positional("DISK", o->disk, "Its number, as in `skua admin servers`; or a server: all its disks");
-    f.flag("--now", o->now, "Read it at once, as fast as the disk allows");
-    f.flag("--json", o->json, "Print JSON");
-}
-
-} // namespace skua::cli
+} // namespace skua::admin

@@ -1,12 +1,8 @@
 #include "client/admin/troubles.h"
 #include <fmt/format.h>
-#include "blocks/messages.h"
 #include "core/base/descriptors.h"
-#include "core/net/keys.h"
-#include "core/net/pool.h"
-#include "raft/messages.h"
 
-namespace skua::cli {
+namespace skua::admin {
 namespace {
 
 constexpr u64 kFirstLimitNs = kSecond, kSecondLimitNs = 3 * kSecond;
@@ -20,16 +16,13 @@ struct Asking {
 };
 
 template <class Request>
-Task<> ask(Asking& asking, net::Transport& transport, const registry::ServerRow server, net::Kind kind, u64 limit_ns) {
-    net::Message message;
-    message.kind = kind;
-    message.body = net::encodeRequest(Request{});
+Task<> ask(Asking& asking, net::Transport& transport, const registry::ServerRow server, u64 limit_ns) {
+    const Request request{};
     const u64 began = asking.process.ring().now().value;
-    auto answer = co_await transport.call(server.address, std::move(message), limit_ns);
+    const auto answer = co_await askServer(transport, server.address, request, limit_ns);
     if (!answer && asking.process.ring().now().value >= began + limit_ns / 10 * 9) asking.late.push_back(server);
-    typename Request::Reply reply;
-    if (!answer || !wire::decode(answer->body, reply)) co_return Ok{};
-    for (const std::string& text : reply.troubles) asking.all.push_back({server.name, text, text.starts_with(kNoDescriptors)});
+    if (!answer) co_return Ok{};
+    for (const std::string& text : answer->troubles) asking.all.push_back({server.name, text, text.starts_with(kNoDescriptors)});
     co_return Ok{};
 }
 
@@ -39,8 +32,8 @@ Task<std::vector<registry::ServerRow>> askEach(Asking& asking, std::vector<regis
     for (const auto& row : rows) {
         if (row.role == registry::ServerRole::kMount) continue;
         if (row.role == registry::ServerRole::kBlocks)
-            asked.spawn(ask<blocks::Troubles>(asking, asking.process.pool(), row, net::Kind::kBlocks, limit_ns));
-        else if (asking.servers) asked.spawn(ask<raft::HostTroubles>(asking, *asking.servers, row, net::Kind::kHost, limit_ns));
+            asked.spawn(ask<blocks::Troubles>(asking, asking.process.pool(), row, limit_ns));
+        else if (asking.servers) asked.spawn(ask<raft::HostTroubles>(asking, *asking.servers, row, limit_ns));
     }
     co_await asked.all();
     std::vector<registry::ServerRow> late = std::exchange(asking.late, {});
@@ -70,6 +63,19 @@ Task<> askAll(Asking& asking, std::vector<registry::ServerRow> rows) {
     co_return Ok{};
 }
 
+Task<> askForMap(net::Pool& pool, std::string address, char& silent) {
+    net::GroupRequest question;
+    question.group = kRegistryGroup;
+    question.body.value = net::encodeRequest(registry::GetMap{});
+    net::Message message;
+    message.kind = net::Kind::kGroup;
+    message.body = wire::encode(question);
+    const net::Address to{address};
+    const auto answer = co_await pool.call(to, std::move(message), kSecond);
+    silent = !answer;
+    co_return Ok{};
+}
+
 // On one machine one copy is what somebody chose who tries it out.
 std::vector<Trouble> onlyCopy(const registry::ClusterMap& map) {
     if (map.local || map.replicas != 1) return {};
@@ -85,19 +91,21 @@ std::vector<Trouble> onlyCopy(const registry::ClusterMap& map) {
 
 std::vector<Trouble> troublesOf(client::Process& process) {
     std::vector<Trouble> all = onlyCopy(process.client().cluster.map());
-    const std::vector<registry::ServerRow> rows = process.client().cluster.map().servers;
-    const std::string path = process.config().path("cluster_key");
-    const auto keys = path.empty() ? Result<net::Keys>(Code::NotFound) : net::Keys::load(path);
-    if (!keys) {
-        Asking asking{process, nullptr, all};
-        (void)process.run(askAll(asking, rows));
-        return all;
-    }
-    net::Pool pool(process.ring(), net::Credentials::server(*keys, "skua status"));
-    Asking asking{process, &pool, all};
-    (void)process.run(askAll(asking, rows));
-    (void)process.run(pool.stop());
+    const auto servers = connectWithClusterKey(process, "skua status");
+    Asking asking{process, servers ? &servers->pool() : nullptr, all};
+    (void)process.run(askAll(asking, process.client().cluster.map().servers));
     return all;
 }
 
-} // namespace skua::cli
+Task<std::vector<std::string>> silentRegistries(net::Pool& pool, std::vector<std::string> registry) {
+    std::vector<std::string> silent;
+    std::vector<char> away(registry.size());
+    TaskGroup asked;
+    for (std::size_t i = 0; i < registry.size(); i++) asked.spawn(askForMap(pool, registry[i], away[i]));
+    co_await asked.all();
+    for (std::size_t i = 0; i < registry.size(); i++)
+        if (away[i]) silent.push_back(registry[i]);
+    co_return silent;
+}
+
+} // namespace skua::admin

@@ -1,11 +1,9 @@
 // What servers report to be wrong with themselves, and whether metadata has one copy only, for `skua status`.
 #pragma once
 
-#include <string>
-#include <vector>
-#include "client/process.h"
+#include "client/admin/calls.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 struct Trouble {
     std::string server; // "blocks-0"; "metadata" of all of it
@@ -17,4 +15,7 @@ struct Trouble {
 // then their silence is the trouble. Metadata servers answer only those who have the cluster key.
 std::vector<Trouble> troublesOf(client::Process& process);
 
-} // namespace skua::cli
+// Returns those of the registry's addresses at which no server answers within a second.
+Task<std::vector<std::string>> silentRegistries(net::Pool& pool, std::vector<std::string> registry);
+
+} // namespace skua::admin

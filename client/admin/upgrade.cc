@@ -3,16 +3,13 @@
 #include <fmt/format.h>
 #include <algorithm>
 
-namespace skua::cli {
+namespace skua::admin {
 
 namespace {
 
 using registry::Behind;
 
-const registry::ServerRow* rowOf(const registry::ClusterMap& map, ServerId id) {
-    const auto at = std::ranges::find(map.servers, id, &registry::ServerRow::id);
-    return at == map.servers.end() ? nullptr : &*at;
-}
+constexpr int kLooks = 60; // 250 ms apart: a new leader of the registry has heard everybody by then, and folders are written
 
 std::string whyOf(const registry::ServerRow& row, const registry::ServerLevel& s) {
     switch (s.behind) {
@@ -52,10 +49,10 @@ std::string nextFor(const UpgradeFacts& facts, const registry::ServerRow& row, B
 void addServers(const UpgradeFacts& facts, UpgradeReport& report) {
     std::size_t widest = 0;
     for (const auto& s : facts.levels->servers)
-        if (const auto* row = rowOf(facts.map, s.id)) widest = std::max(widest, row->name.size());
+        if (const auto* row = serverWithId(facts.map, s.id)) widest = std::max(widest, row->name.size());
     Behind first = Behind::kNothing;
     for (const registry::ServerLevel& s : facts.levels->servers) {
-        const registry::ServerRow* row = rowOf(facts.map, s.id);
+        const registry::ServerRow* row = serverWithId(facts.map, s.id);
         if (!row) continue;
         const std::string why = whyOf(*row, s);
         const bool told = !s.release.empty();
@@ -133,4 +130,46 @@ UpgradeReport reportUpgrade(const UpgradeFacts& facts) {
     return report;
 }
 
-} // namespace skua::cli
+Task<Result<std::optional<registry::GetLevels::Reply>>> levelsOf(Client& client) {
+    const registry::GetLevels request;
+    auto levels = co_await client.metadata.caller().query(kRegistryGroup, request);
+    if (levels) co_return std::optional(std::move(*levels));
+    // Release 2 does not know the request.
+    if (levels.code() != Code::Invalid && levels.code() != Code::NotPermitted) co_return levels.error();
+    co_return std::optional<registry::GetLevels::Reply>();
+}
+
+Task<Result<>> lookAtUpgrade(Client& client, UpgradeFacts& facts) {
+    for (int i = 0; i < kLooks; i++) {
+        CO_TRY(facts.levels, co_await levelsOf(client));
+        if (!facts.levels || !facts.levels->listening) break;
+        co_await sleepFor(client.clock, 250 * kMillisecond);
+    }
+    CO_TRY_OK(co_await client.cluster.refresh());
+    facts.map = client.cluster.map();
+    facts.registry = serverName(facts.map, leaderOf(client.cluster.serverHints(), kRegistryGroup), "");
+    co_return Ok{};
+}
+
+// A hold is kept once a server has it in its folder: then the registry's next leader knows it, too.
+Task<Result<bool>> steerUpgrade(Client& client, bool hold, UpgradeFacts& facts) {
+    CO_TRY_OK(co_await lookAtUpgrade(client, facts));
+    if (!facts.levels)
+        co_return Error(Code::NotSupported,
+                        "the level cannot rise yet, because the registry's leader runs an earlier release; `skua admin "
+                        "upgrade` says what to do");
+    const registry::Upgrade request{hold};
+    const auto done = co_await client.metadata.caller().query(kRegistryGroup, request);
+    if (done.code() == Code::Conflict) co_return false;
+    CO_TRY_OK(done);
+    for (int i = 0; i < kLooks; i++) {
+        CO_TRY_OK(co_await lookAtUpgrade(client, facts));
+        if (!facts.levels) break;
+        const bool rises = facts.levels->level < facts.levels->newest || reportUpgrade(facts).under_way;
+        if (hold ? facts.levels->kept : !rises) break;
+        co_await sleepFor(client.clock, 250 * kMillisecond);
+    }
+    co_return true;
+}
+
+} // namespace skua::admin

@@ -1,15 +1,11 @@
 // What is to be said about an upgrade: which server runs which release, what the next level waits for, and what to type next.
-// Pure; `admin upgrade` and `status` show it. Design: docs/upgrades.md.
+// `admin upgrade` and `status` show it. reportUpgrade() is pure; the tasks ask the registry. Design: docs/upgrades.md.
 #pragma once
 
-#include <functional>
 #include <nlohmann/json.hpp>
-#include <optional>
-#include <string>
-#include <vector>
-#include "registry/messages.h"
+#include "client/admin/calls.h"
 
-namespace skua::cli {
+namespace skua::admin {
 
 struct UpgradeFacts {
     registry::ClusterMap map;
@@ -31,7 +27,15 @@ struct UpgradeReport {
 };
 UpgradeReport reportUpgrade(const UpgradeFacts& facts);
 
+// None: the registry's leader runs release 2, which does not know levels.
+Task<Result<std::optional<registry::GetLevels::Reply>>> levelsOf(Client& client);
+// Fills in all facts but `restart`. It waits until a new leader of the registry has heard from the servers.
+Task<Result<>> lookAtUpgrade(Client& client, UpgradeFacts& facts);
+// Holds the level, or raises it now, and waits for the effect. The client must show the cluster's key. False: the registry has
+// refused, because a server does not respond or runs an earlier release. `facts` are those of the last look.
+Task<Result<bool>> steerUpgrade(Client& client, bool hold, UpgradeFacts& facts);
+
 // "9 minutes", "40 seconds".
 std::string spanText(u64 ms);
 
-} // namespace skua::cli
+} // namespace skua::admin

@@ -3,7 +3,6 @@
 #include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <cctype>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
@@ -73,15 +72,6 @@ std::string oneLine(const std::string& message) {
 int fail(const std::string& message) {
     std::fprintf(stderr, "skua: %s\n", oneLine(message).c_str());
     return kFailed;
-}
-
-std::string told(const Error& error) {
-    const std::size_t colon = error.detail.rfind(": ");
-    if (colon == std::string::npos) return error.message();
-    std::string last = error.detail.substr(colon + 2);
-    for (char& c : last) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    const bool vague = error.code == Code::Io || error.code == Code::Busy;
-    return vague || last.starts_with(text(error.code)) ? error.detail : error.message();
 }
 
 int fail(const Error& error) { return fail(told(error) + (error.code == Code::NotFound ? mountPointAdvice(error.detail) : "")); }
@@ -161,14 +151,9 @@ client::Owner ourOwner() {
     return owner;
 }
 
-std::string humanBytes(u64 bytes) {
-    const char* units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
-    double n = static_cast<double>(bytes);
-    int unit = 0;
-    for (; n >= 1024 && unit < 6; unit++) n /= 1024;
-    char text[32];
-    std::snprintf(text, sizeof text, unit == 0 ? "%.0f %s" : "%.1f %s", n, units[unit]);
-    return text;
+std::string shownName(const std::string& name) {
+    static const bool terminal = isatty(1) != 0;
+    return terminal ? shellQuoted(name) : name;
 }
 
 std::string humanTime(Wall wall) {

@@ -17,6 +17,7 @@
 #include <vector>
 #include "client/process.h"
 #include "client/vfs/paths/files.h"
+#include "client/wording.h"
 #include "core/base/flags.h"
 #include "core/base/values.h"
 
@@ -61,8 +62,7 @@ public:
 // Prints "skua: message" to stderr; gives kFailed.
 // What print() left in the buffer goes out now; if it cannot, the process says so and ends with 1.
 void flushOutput(bool fine = true);
-// The message of an error; where its detail says why, not the vaguer words of its code before it.
-std::string told(const Error& error);
+using client::told;
 int fail(const Error& error);
 int fail(const std::string& message);
 int usage(const std::string& message);
@@ -90,9 +90,7 @@ int withProcess(const Settings& settings, const std::function<int(client::Proces
 Result<std::string> remotePath(const std::string& text);
 bool isRemote(const std::string& text); // begins with "skua:"
 
-// As a shell takes it, and as ls(1) shows it: 'my file', 'a'$'\n''b'; unchanged where nothing is special. What is no
-// UTF-8, and control characters, become $'\ooo'.
-std::string shellQuoted(const std::string& text);
+using client::shellQuoted;
 // For stdout: quoted on a terminal, the very bytes elsewhere.
 std::string shownName(const std::string& name);
 
@@ -100,10 +98,10 @@ std::string shownName(const std::string& name);
 bool matches(const std::string& pattern, const std::string& name);
 using skua::parseBytes;
 using skua::parseDuration;
-client::Owner ourOwner();          // of new files: the user who runs us
-std::string humanBytes(u64 bytes); // "1.5 GiB"
-std::string humanTime(Wall wall);  // "2026-11-22 13:05"
-std::string modeText(u32 mode);    // "drwxr-xr-x"
+client::Owner ourOwner(); // of new files: the user who runs us
+using client::humanBytes;
+std::string humanTime(Wall wall); // "2026-11-22 13:05"
+std::string modeText(u32 mode);   // "drwxr-xr-x"
 nlohmann::json toJson(const Attributes& a);
 Wall wallNow();
 

@@ -1,7 +1,4 @@
 #include "client/cli/admin/admin.h"
-#include "core/base/config.h"
-#include "core/base/random.h"
-#include "core/net/keys.h"
 #include "core/net/rights.h"
 
 namespace skua::cli {
@@ -10,15 +7,14 @@ namespace {
 
 constexpr u64 kMapNs = 10 * kSecond; // the process has had a map a moment ago
 
-Task<Result<>> startAndWork(Client& client, net::Pool& pool, const std::function<Task<Result<>>(Client&, net::Pool&)>& work) {
+Task<Result<>> startAndWork(Client& client, net::Pool& pool, const KeyedWork& work) {
     CO_TRY_OK(co_await client.start(kMapNs));
-    auto done = co_await work(client, pool);
-    co_return done;
+    co_return co_await work(client, pool);
 }
 
 } // namespace
 
-int withClusterKey(client::Process& process, const std::function<Task<Result<>>(Client&, net::Pool&)>& work) {
+int withClusterKey(client::Process& process, const KeyedWork& work) {
     const std::string path = process.config().path("cluster_key");
     if (path.empty()) return fail(net::needsClusterKey());
     const auto keys = net::Keys::load(path);
@@ -36,6 +32,14 @@ int withClusterKey(client::Process& process, const std::function<Task<Result<>>(
     // The usual words for a conflict are about files that two clients change.
     if (done.code() == Code::Conflict && !done.error().detail.empty()) return fail(done.error().detail);
     return done ? kFine : fail(done.error());
+}
+
+int withClusterKey(const Settings& settings, const KeyedWork& work) {
+    return withProcess(settings, [&](client::Process& process) { return withClusterKey(process, work); });
+}
+
+Flags& addKeyed(Commands& all, const std::string& name, const std::string& help, const std::string& example, KeyedWork work) {
+    return all.add(name, help, example, [&all, work] { return withClusterKey(all.settings, work); });
 }
 
 } // namespace skua::cli

@@ -12,7 +12,10 @@
 #include <cstdlib>
 #include <filesystem>
 #include <thread>
+#include "client/admin/activity.h"
+#include "client/admin/startup.h"
 #include "client/cli/cluster/cluster_folder.h"
+#include "client/cli/setup/server_env.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
 
@@ -75,20 +78,22 @@ std::string serverOf(const LocalCluster& cluster, const std::string& folder) {
     return {};
 }
 
-Task<Result<u32>> diskOf(Client& client, std::string server) {
-    CO_TRY_OK(co_await client.cluster.refresh());
-    const auto& map = client.cluster.map();
-    for (const auto& row : map.servers)
-        for (const auto& disk : map.disks)
-            if (const auto at = client.cluster.services().find(disk.id.value);
-                row.name == server && disk.server == row.id && at != client.cluster.services().end() && at->second.up)
-                co_return disk.id.value;
-    co_return Error(Code::NotFound);
+// The folders of this machine's servers, from the options that `skua setup` or a local cluster has stored.
+std::vector<std::string> serverFolders(const std::string& config) {
+    if (config.empty()) return {};
+    const LocalCluster here(std::filesystem::absolute(config).parent_path().string());
+    std::vector<std::string> words;
+    for (const std::string& name : here.names())
+        if (const auto command = here.commandOf(name)) words.insert(words.end(), command->begin(), command->end());
+    std::vector<std::string> folders = ServerEnv::parse(readWhole(here.path("server.env"))).list(Service::kBlocks, "--dir");
+    for (std::size_t i = 1; i < words.size(); i++)
+        if (words[i - 1] == "--dir") std::ranges::copy(splitList(words[i]), std::back_inserter(folders));
+    return folders;
 }
 
 int waitForDisk(client::Process& process, const LocalCluster& cluster, const std::string& server, const std::string& folder) {
     for (int i = 0; i < kPatienceTurns && cluster.running(server); i++) {
-        if (const auto disk = process.run(diskOf(process.client(), server))) {
+        if (const auto disk = process.run(admin::servedDiskOf(process.client(), server))) {
             print(fmt::format("disk {} of {} was added, in {}; new files use it\n", *disk, server, folder));
             return kFine;
         }
@@ -187,6 +192,24 @@ int clusterAddDisk(const Settings& settings, AddDiskOptions o) {
     Settings ours = settings;
     ours.config = cluster->configPath();
     return withProcess(ours, [&](client::Process& process) { return waitForDisk(process, *cluster, disk.server, disk.folder); });
+}
+
+std::map<u32, std::string> diskFolders(client::Process& process) {
+    client::Cluster& cluster = process.client().cluster;
+    admin::DiskInfos infos;
+    (void)process.run(admin::askDiskInfos(process.pool(), cluster, infos));
+    std::map<u32, std::string> folders;
+    for (const auto& [id, info] : infos) folders[id] = info.path;
+    if (std::ranges::all_of(cluster.map().disks, [&](const auto& disk) { return folders.contains(disk.id.value); }))
+        return folders;
+    for (const std::string& folder : serverFolders(process.config().file())) {
+        if (std::ranges::any_of(folders, [&](const auto& known) { return known.second == folder; })) continue;
+        const auto format = Config::load(folder + "/FORMAT");
+        if (!format || format->stored("service").empty() || format->stored("cluster") != toHex(cluster.map().cluster.value))
+            continue;
+        folders.emplace(static_cast<u32>(std::strtoul(format->stored("service").c_str(), nullptr, 10)), folder);
+    }
+    return folders;
 }
 
 Result<std::string> retireServer(const std::string& config, const std::string& server) {

@@ -24,6 +24,9 @@ struct AddDiskOptions {
 };
 int clusterAddDisk(const Settings& settings, AddDiskOptions options);
 
+// The folders of disks, by id. If a server does not answer, only its own machine knows them.
+std::map<u32, std::string> diskFolders(client::Process& process);
+
 // The server's disks were removed from the cluster: ends it, and `up` does not start it again. Returns a message for the user,
 // or nothing if this is no server of a local cluster.
 Result<std::string> retireServer(const std::string& config, const std::string& server);

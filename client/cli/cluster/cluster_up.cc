@@ -7,6 +7,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <thread>
+#include "client/admin/startup.h"
 #include "client/cli/cluster/cluster_disks.h"
 #include "client/cli/cluster/cluster_folder.h"
 #include "client/cli/cluster/mounts.h"
@@ -71,8 +72,7 @@ Result<std::string> takeSetting(Setting& s, const std::string& name, const std::
     }
     if (name == "reservation") {
         TRY(s.reservation, parseWhole(value, kInSeconds));
-        if (s.reservation < shard::kShortestReservation || s.reservation > 3600)
-            return Error(Code::Invalid, "from 30s to 1h, because clients extend it while they write");
+        TRY_OK(admin::checkReservation(s.reservation));
         return durationText(s.reservation * kSecond);
     }
     if (name == "log_level") {
@@ -97,59 +97,6 @@ Result<Setting> settingsOf(const std::vector<std::string>& set) {
         s.understood.push_back(name + "=" + *value);
     }
     return s;
-}
-
-// What the registry knows: all groups formatted and led, all disks up. Says what is missing, and which disks are there
-// but kept out of use by a human's word.
-struct Seen {
-    std::string missing = "the registry", aside;
-    bool removed = false; // servers run whose disk was removed, or is not registered yet
-};
-Task<Result<>> serves(client::Client& client, u64 disks, Seen& seen) {
-    std::string& missing = seen.missing;
-    CO_TRY_OK(co_await client.cluster.refresh());
-    const auto& map = client.cluster.map();
-    missing.clear();
-    seen.aside.clear();
-    u64 formatted = 0, up = 0, aside = 0;
-    for (const auto& group : map.groups) formatted += group.formatted;
-    for (const auto& [id, service] : client.cluster.services()) {
-        up += service.up && service.state == registry::DiskState::kUp;
-        if (service.state == registry::DiskState::kUp || (!service.up && service.state == registry::DiskState::kDead)) continue;
-        aside++;
-        seen.aside += (seen.aside.empty() ? "" : ", ") + std::to_string(id);
-    }
-    u64 bare = 0;
-    for (const auto& server : map.servers) {
-        const auto hint = client.cluster.serverHints().find(server.id.value);
-        if (server.role != registry::ServerRole::kBlocks || hint == client.cluster.serverHints().end() || !hint->second.up)
-            continue;
-        bare += std::ranges::none_of(map.disks, [&](const registry::DiskRow& disk) { return disk.server == server.id; });
-    }
-    seen.removed = up + aside < disks && up + aside + bare >= disks;
-    const u64 groups = 2ull + map.shards;
-    if (formatted < groups) missing = std::to_string(groups - formatted) + " of " + std::to_string(groups) + " groups";
-    else if (up + aside < disks && !seen.removed)
-        missing = std::to_string(disks - up - aside) + " of " + std::to_string(disks) + " disks";
-    u64 led = 0;
-    for (const auto& [_, hint] : client.cluster.serverHints()) led += hint.up ? hint.leads.size() : 0;
-    if (missing.empty() && led < groups)
-        missing = std::to_string(groups - led) + " leaders of " + std::to_string(groups) + " groups";
-    if (!missing.empty()) co_return Ok{};
-    CO_TRY_OK(co_await client.metadata.getAttr(kRoot));
-    co_return Ok{};
-}
-
-// Whoever started a cluster of their own may write to it through a mount too.
-Task<Result<>> ownTheRoot(client::Client& client) {
-    CO_TRY(Attributes root, co_await client.metadata.getAttr(kRoot));
-    if (root.uid != 0 || geteuid() == 0) co_return Ok{};
-    shard::SetAttr own;
-    own.inode = kRoot;
-    own.uid = geteuid();
-    own.gid = getegid();
-    CO_TRY_OK(co_await client.metadata.setAttr(own));
-    co_return Ok{};
 }
 
 } // namespace
@@ -277,19 +224,19 @@ int clusterUp(const Settings& settings, UpOptions o) {
     Settings ours = settings;
     ours.config = config;
     const int served = withProcess(ours, [&](client::Process& process) {
-        Seen seen;
+        admin::Readiness seen;
         const std::string& missing = seen.missing;
         std::string said;
         u64 patient = 0; // turns that a disk has been kept aside: one that was silent long is taken in again at once
         for (u64 i = 0; i < kPatience * 20; i++) {
-            auto now = process.run(serves(process.client(), o.disks, seen));
+            auto now = process.run(admin::lookAtReadiness(process.client(), o.disks, seen));
             patient = now && missing.empty() && (seen.removed || !seen.aside.empty()) ? patient + 1 : 0;
             if (now && missing.empty() && (patient == 0 || patient > kAsideTurns)) {
                 if (!seen.aside.empty())
                     saySlowly("an administrator has taken disk " + seen.aside + " out of use; `skua admin set-up --disk " +
                               seen.aside + "` uses it again");
                 if (!has_shards) (void)cluster.configure("shards", std::to_string(process.client().cluster.map().shards));
-                auto owned = process.run(ownTheRoot(process.client()));
+                auto owned = process.run(admin::ownTheRoot(process.client(), geteuid(), getegid()));
                 return owned ? kFine : fail(owned.error());
             }
             for (const auto& name : cluster.names())

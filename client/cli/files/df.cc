@@ -1,9 +1,9 @@
 // df: what there is room for.
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/cli/all.h"
 #include "client/admin/repairs.h"
-#include "client/cli/status/waiting_space.h"
+#include "client/cli/all.h"
+#include "client/cli/status/status_text.h"
 
 namespace skua::cli {
 
@@ -43,9 +43,9 @@ Task<int> df(Client& client, std::string path, bool as_json) {
     if (!s) co_return fail(s.error());
     // As in `skua status`, a dead disk no longer counts once repair has replaced its blocks.
     registry::ClusterMap map = client.cluster.map();
-    if (const auto leaving = disksToEmpty(map); !leaving.empty()) {
-        const RepairReport repairs = co_await askRepairs(client, leaving);
-        s->disks -= static_cast<u32>(forgetLost(map, repairs, client.cluster).size());
+    if (const auto leaving = admin::disksToEmpty(map); !leaving.empty()) {
+        const admin::RepairReport repairs = co_await admin::askRepairs(client, leaving);
+        s->disks -= static_cast<u32>(admin::forgetLost(map, repairs, client.cluster).size());
     }
     const client::WaitingSpace waiting = co_await client::askWaitingSpace(client);
     nlohmann::json out = {{"capacity", s->capacity},
@@ -66,7 +66,7 @@ Task<int> df(Client& client, std::string path, bool as_json) {
     const u64 quota = limits->quota ? limits->quota->limit.bytes : 0, used = quota ? limits->quota->used.bytes : 0;
     const u64 left = std::min(s->free_logical, quota - std::min(quota, used));
     if (quota) out["quota"] = {{"bytes", quota}, {"used_bytes", used}, {"free_bytes", left}};
-    addWaitingSpace(out, *s, waiting);
+    admin::addWaitingSpace(out, *s, waiting);
     if (as_json) {
         print(out);
         co_return kFine;

@@ -2,9 +2,9 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <unordered_map>
+#include "client/admin/endangered.h"
 #include "client/cli/all.h"
 #include "client/cli/files/walk.h"
-#include "client/admin/endangered.h"
 
 namespace skua::cli {
 
@@ -47,12 +47,12 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
     MissingBlocks missing;
     bool complete = true;
     if (flags.endangered) {
-        const std::function<void(const shard::EndangeredContent&)> keep = [&](const shard::EndangeredContent& c) {
+        const std::function<void(const admin::EndangeredPart&)> keep = [&](const admin::EndangeredPart& c) {
             Missing& m = missing[c.content.value];
             m.spans += c.spans;
             m.unreadable += c.unreadable;
         };
-        const auto judged = co_await findEndangered(client, 0, keep);
+        const auto judged = co_await admin::findEndangered(client, 0, keep);
         for (const std::string& shard : judged.unjudged) fail("files that miss blocks could not be listed on " + shard);
         complete = judged.complete;
     }

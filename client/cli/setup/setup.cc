@@ -9,16 +9,13 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include "client/admin/startup.h"
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/setup/plan.h"
 #include "client/cli/setup/services.h"
-#include "core/async/ring.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
 #include "core/net/address.h"
-#include "core/net/keys.h"
-#include "core/net/pool.h"
-#include "raft/messages.h"
 
 namespace skua::cli {
 
@@ -206,32 +203,13 @@ Result<> prepare(const SetupPlan& plan, std::string cluster) {
     return durable::writeFile(kSetupConfig, configText(cluster, plan.registry), durable::kShared);
 }
 
-// Two machines of one host name would take each other's place in the cluster. Those that answer say what they are called.
-Task<Result<>> askNames(net::Pool& pool, std::vector<std::string> addresses, std::string own) {
-    for (const std::string& address : addresses) {
-        net::Message message;
-        message.kind = net::Kind::kHost;
-        message.body = wire::encode(raft::HostRequest{raft::HostStatus{}});
-        const net::Address to{address};
-        const auto answer = co_await pool.call(to, std::move(message), kSecond);
-        raft::HostStatus::Reply reply;
-        if (!answer || !wire::decode(answer->body, reply) || reply.name != own) continue;
-        co_return Error(Code::Exists, fmt::format("the machine at {} has the same name, {}: change the host name of this one, or "
-                                                  "say --name",
-                                                  address, own));
-    }
-    co_return Ok{};
-}
-
 Result<> checkNames(const SetupPlan& plan) {
     const std::string name = plan.env.get(plan.runs.front(), "--name");
     TRY(const net::Keys keys, net::Keys::load(kClusterKey));
     auto ring = Ring::makeOrExit({.entries = 64});
-    net::Pool pool(*ring, net::Credentials::server(keys, "skua setup"));
+    admin::Connections servers(*ring, net::Credentials::server(keys, "skua setup"));
     const std::string own = name.contains('-') ? "registry" + name.substr(name.find('-')) : name;
-    const Result<> different = runBlocking(*ring, askNames(pool, plan.otherRegistries(), own));
-    (void)runBlocking(*ring, pool.stop());
-    return different;
+    return runBlocking(*ring, admin::checkNameIsFree(servers.pool(), plan.otherRegistries(), own));
 }
 
 void sayPlan(const SetupPlan& plan) {

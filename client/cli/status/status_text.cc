@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <set>
+#include "client/admin/upgrade.h"
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/command.h"
-#include "client/cli/status/waiting_space.h"
 
 namespace skua::cli {
 
@@ -270,6 +270,22 @@ std::string allDetails(const StatusReport& r) {
 }
 
 } // namespace
+
+std::string waitingSpaceText(const nlohmann::json& space) {
+    const auto bytes = [&](const char* key) { return space.value(key, u64{0}); };
+    const auto time = [&](const char* key) { return admin::spanText(std::max<u64>(space[key].get<u64>(), 1) * 1000); };
+    std::string text;
+    if (bytes("reserved") > 0) text += fmt::format("reserved with fallocate: {}\n", humanBytes(bytes("reserved")));
+    if (bytes("replaced") > 0)
+        text += fmt::format("waiting to be freed: {} raw that edits and repairs have replaced, within {}\n",
+                            humanBytes(bytes("replaced")), time("replaced_free_in_s"));
+    if (bytes("past_bytes") > 0 && space.value("next_past_free_in_s", nlohmann::json()).is_number())
+        text += fmt::format(
+            "waiting to be freed: {} of past versions, the first in {}; "
+            "`skua purge -r DIR` hurries those that are not purged yet\n",
+            humanBytes(bytes("past_bytes")), time("next_past_free_in_s"));
+    return text;
+}
 
 std::string notWorkingText(const std::vector<std::string>& registry, const std::vector<std::string>& silent) {
     const std::size_t needed = registry.size() / 2 + 1;

@@ -1,19 +1,11 @@
 // What `skua status` prints: one line if all is well; otherwise everything that is wrong, each with what to do. Pure.
 #pragma once
 
-#include <map>
-#include <nlohmann/json.hpp>
-#include <string>
-#include <vector>
+#include "client/admin/status.h"
 
 namespace skua::cli {
 
-struct StatusReport {
-    nlohmann::json facts;      // what `skua status --json` prints
-    std::string why_no_space;  // why `facts` has no "space"; empty: it has
-    std::string unwritable;    // "long files cannot be written: ..."; empty: all files can be written
-    std::string upgrade;       // a sentence, if an upgrade waits for an administrator; else empty
-    std::string missed_blocks; // sentences about files that miss blocks, a line each; may be empty
+struct StatusReport : admin::Status {
     struct Ended {
         std::string name;
         std::string point;     // of a mount; else empty
@@ -25,6 +17,9 @@ struct StatusReport {
 
 // `details`: also what is well: space, servers, disks, groups.
 std::string statusText(const StatusReport& report, bool details);
+
+// One line for each kind of space that is reserved or waits to be freed, of an object that admin::addWaitingSpace() has filled.
+std::string waitingSpaceText(const nlohmann::json& space);
 
 // Where nobody can tell how the cluster is: what to do on which machine. `silent`: those of the registry's addresses that do not
 // answer.

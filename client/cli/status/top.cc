@@ -3,16 +3,9 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 #include <algorithm>
-#include <map>
-#include <memory>
 #include <nlohmann/json.hpp>
-#include <set>
+#include "client/admin/activity.h"
 #include "client/cli/all.h"
-#include "client/cli/status/disk_infos.h"
-#include "client/admin/repairs.h"
-#include "core/base/config.h"
-#include "core/net/keys.h"
-#include "raft/messages.h"
 
 namespace skua::cli {
 
@@ -23,96 +16,6 @@ using Json = nlohmann::json;
 constexpr u64 kEvery = 2 * kSecond;
 constexpr u64 kFirst = kSecond; // between the first two looks
 constexpr int kFallbackRows = 50;
-
-// Counters since the servers started.
-struct Counters {
-    u64 at = 0;
-    DiskInfos disks;
-    std::map<u32, u64> requests; // by metadata server
-};
-
-Task<> countRequests(net::Transport& transport, registry::ServerRow server, Counters& all) {
-    net::Message message;
-    message.kind = net::Kind::kHost;
-    message.body = net::encodeRequest(raft::HostStatus{});
-    const auto answer = co_await transport.call(server.address, std::move(message), kSecond);
-    raft::HostStatus::Reply reply;
-    if (answer && wire::decode(answer->body, reply)) all.requests[server.id.value] = reply.requests.admitted;
-    co_return Ok{};
-}
-
-// `servers`: connections that show the cluster key; null without it, and then nobody says how many requests there are.
-Task<Result<Counters>> count(Client& client, net::Transport& transport, net::Transport* servers) {
-    CO_TRY_OK(co_await client.cluster.refresh());
-    Counters all;
-    all.at = client.clock.now().value;
-    TaskGroup asked;
-    asked.spawn(askDiskInfos(transport, client.cluster, all.disks));
-    const std::map<u32, registry::ServerHint> hints = client.cluster.serverHints();
-    const std::vector<registry::ServerRow> rows = client.cluster.map().servers;
-    for (const registry::ServerRow& row : rows) {
-        if (const auto hint = hints.find(row.id.value); hint == hints.end() || !hint->second.up) continue;
-        if (row.role == registry::ServerRole::kShard && servers) asked.spawn(countRequests(*servers, row, all));
-    }
-    co_await asked.all();
-    co_return all;
-}
-
-// A counter that has become smaller belongs to a server that has started again.
-u64 perSecond(u64 now, u64 before, u64 ns) {
-    return now < before || ns == 0 ? 0 : static_cast<u64>(static_cast<double>(now - before) * kSecond / static_cast<double>(ns));
-}
-
-Json compare(Client& client, const Counters& before, const Counters& now, const RepairReport& repairs) {
-    const u64 ns = now.at - before.at;
-    registry::ClusterMap map = client.cluster.map();
-    const std::set<u32> gone = forgetLost(map, repairs, client.cluster);
-    const auto& hints = client.cluster.serverHints();
-    Json servers = Json::array(), disks = Json::array();
-    u64 read = 0, written = 0, requests = 0, capacity = 0, used = 0, free = 0;
-    std::map<u32, std::pair<u64, u64>> flows; // by server: read, written
-    for (const registry::DiskRow& row : map.disks) {
-        const auto& services = client.cluster.services();
-        const auto service = services.find(row.id.value);
-        if (service == services.end()) continue;
-        const client::Service& d = service->second;
-        const auto server = std::ranges::find(map.servers, row.server, &registry::ServerRow::id);
-        Json one = {{"id", row.id.value}, {"server", server == map.servers.end() ? "?" : server->name}, {"up", d.up}};
-        one.update({{"capacity", d.capacity}, {"used", d.used}, {"free", d.free}});
-        capacity += d.capacity, used += d.used, free += d.up ? d.free : 0;
-        const auto a = before.disks.find(row.id.value), b = now.disks.find(row.id.value);
-        if (a != before.disks.end() && b != now.disks.end()) {
-            const u64 in = perSecond(b->second.written_bytes, a->second.written_bytes, ns);
-            const u64 out = perSecond(b->second.read_bytes, a->second.read_bytes, ns);
-            one.update({{"read_bytes_per_s", out}, {"written_bytes_per_s", in}, {"folder", b->second.path}});
-            read += out, written += in;
-            flows[row.server.value].first += out;
-            flows[row.server.value].second += in;
-        }
-        disks.push_back(std::move(one));
-    }
-    for (const registry::ServerRow& row : map.servers) {
-        const auto hint = hints.find(row.id.value);
-        const bool up = hint != hints.end() && hint->second.up;
-        Json one = {{"name", row.name}, {"up", up}, {"leads", up ? hint->second.leads.size() : 0}};
-        if (const auto flow = flows.find(row.id.value); flow != flows.end())
-            one.update({{"read_bytes_per_s", flow->second.first}, {"written_bytes_per_s", flow->second.second}});
-        const auto a = before.requests.find(row.id.value), b = now.requests.find(row.id.value);
-        if (a != before.requests.end() && b != now.requests.end()) {
-            one["requests_per_s"] = perSecond(b->second, a->second, ns);
-            requests += one["requests_per_s"].get<u64>();
-        }
-        servers.push_back(std::move(one));
-    }
-    return {{"cluster", toHex(map.cluster.value)},
-            {"read_bytes_per_s", read},
-            {"written_bytes_per_s", written},
-            {"requests_per_s", now.requests.empty() ? Json() : Json(requests)}, // null: not known
-            {"space", {{"capacity", capacity}, {"used", used}, {"free", free}}},
-            {"repair", repairs.known ? repairs.json() : Json()},
-            {"servers", std::move(servers)},
-            {"disks", std::move(disks)}};
-}
 
 // "1.5 MiB/s", "-" where nobody has said.
 std::string flowOf(const Json& row, const char* key) {
@@ -132,7 +35,7 @@ std::vector<const Json*> busiest(const Json& rows) {
     return sorted;
 }
 
-std::vector<std::string> linesOf(const Json& now, const RepairReport& repairs) {
+std::vector<std::string> linesOf(const Json& now, const admin::RepairReport& repairs) {
     const auto bytes = [&](const char* key) { return humanBytes(now["space"][key].get<u64>()); };
     std::vector<std::string> lines;
     std::string first = fmt::format("read {}, written {}", flowOf(now, "read_bytes_per_s"), flowOf(now, "written_bytes_per_s"));
@@ -186,29 +89,18 @@ struct TopOptions {
 int top(client::Process& process, TopOptions o) {
     Client& client = process.client();
     const bool live = !o.once && !o.json && ::isatty(STDOUT_FILENO);
-    const std::string path = process.config().path("cluster_key");
-    const auto keys = path.empty() ? Result<net::Keys>(Code::NotFound) : net::Keys::load(path);
-    std::unique_ptr<net::Pool> servers;
-    if (keys) servers = std::make_unique<net::Pool>(process.ring(), net::Credentials::server(*keys, "skua top"));
-    const auto sleep = [&](u64 ns) {
-        struct Nap {
-            static Task<> take(Clock& clock, u64 ns) {
-                Sleep nap(clock, ns);
-                co_await nap;
-                co_return Ok{};
-            }
-        };
-        (void)process.run(Nap::take(client.clock, ns));
+    const auto servers = admin::connectWithClusterKey(process, "skua top");
+    const auto count = [&] {
+        return process.run(admin::askCounters(client, process.pool(), servers ? &servers->pool() : nullptr));
     };
     if (live) print("\x1b[2J");
-    int code = kFine;
-    Result<Counters> before = process.run(count(client, process.pool(), servers.get()));
+    Result<admin::Counters> before = count();
     for (u64 wait = kFirst;; wait = kEvery) {
-        sleep(wait);
-        Result<Counters> now = process.run(count(client, process.pool(), servers.get()));
+        process.run(sleepFor(client.clock, wait));
+        Result<admin::Counters> now = count();
         if (before && now) {
-            const RepairReport repairs = process.run(askRepairs(client, disksToEmpty(client.cluster.map())));
-            const Json all = compare(client, *before, *now, repairs);
+            const admin::RepairReport repairs = process.run(admin::askRepairs(client, admin::disksToEmpty(client.cluster.map())));
+            const Json all = admin::activityBetween(client, *before, *now, repairs);
             if (o.json) print(all);
             else if (live) draw(linesOf(all, repairs));
             else
@@ -216,13 +108,11 @@ int top(client::Process& process, TopOptions o) {
         } else if (live) {
             draw({"The registry does not answer: " + told(now ? before.error() : now.error())});
         } else {
-            code = fail(now ? before.error() : now.error());
+            return fail(now ? before.error() : now.error());
         }
-        if (!live) break;
+        if (!live) return kFine;
         before = std::move(now);
     }
-    if (servers) (void)process.run(servers->stop());
-    return code;
 }
 
 } // namespace

@@ -1,6 +1,6 @@
 // Trees that are deep or wide: time and memory grow with the work, and no faster.
-#include "client/cli/files/walk.h"
 #include "client/admin/endangered.h"
+#include "client/cli/files/walk.h"
 #include "client/tree/undelete.h"
 #include "tests/unit/support/client_world.h"
 
@@ -106,7 +106,7 @@ TEST(Undelete, BringsBackTheNewestOfEachNameAlsoOfMoreThanOnePage) {
 
 TEST(EndangeredFiles, AreCountedWhenADiskWasAwayOrIsDeadOrRemoved) {
     World w;
-    const auto count = [&] { return w.run(cli::findEndangered(w.client, 0)); };
+    const auto count = [&] { return w.run(admin::findEndangered(w.client, 0)); };
     ASSERT_TRUE(w.put("/whole", World::bytes(1 << 20)));
     EXPECT_EQ(count().contents, 0u);
     EXPECT_EQ(count().text(), "");
@@ -125,7 +125,7 @@ TEST(EndangeredFiles, AreCountedWhenADiskWasAwayOrIsDeadOrRemoved) {
     disks[5].state = registry::DiskState::kDead;
     disks.erase(disks.begin() + 6, disks.end()); // 7 and 8: removed, the map does not name them any more
     w.publishMap();
-    const cli::Endangered now = count();
+    const admin::Endangered now = count();
     EXPECT_EQ(now.contents, 2u);
     EXPECT_GE(now.unreadable, 1u);
     EXPECT_NE(now.text().find("2 files or past versions miss blocks"), std::string::npos) << now.text();
@@ -145,18 +145,18 @@ TEST(EndangeredFiles, CountingEndsInTimeAndSaysAtLeast) {
             shard::SpanRows::put(t, {content, 0}, span);
         }
     });
-    const cli::Endangered some = w.run(cli::findEndangered(w.client, kMillisecond));
+    const admin::Endangered some = w.run(admin::findEndangered(w.client, kMillisecond));
     EXPECT_FALSE(some.complete);
     EXPECT_GT(some.contents, 0u);
     EXPECT_LT(some.contents, 30'000u);
     EXPECT_TRUE(some.text().starts_with("at least ")) << some.text();
-    EXPECT_EQ(w.run(cli::findEndangered(w.client, 0)).contents, 30'000u);
+    EXPECT_EQ(w.run(admin::findEndangered(w.client, 0)).contents, 30'000u);
 }
 
 TEST(EndangeredFiles, AreNotJudgedByAnOlderServerAndThatIsSaid) {
     World w;
     w.transport.unknown.insert({groupOf(ShardId{1}), shard::Endangered::kTag});
-    const cli::Endangered found = w.run(cli::findEndangered(w.client, 0));
+    const admin::Endangered found = w.run(admin::findEndangered(w.client, 0));
     EXPECT_FALSE(found.complete);
     EXPECT_EQ(found.unjudged, std::set<std::string>{"shard 1: it runs an older release"});
 }

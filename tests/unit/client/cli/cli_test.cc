@@ -4,7 +4,7 @@
 #include <unistd.h>
 #include <cstdlib>
 #include <filesystem>
-#include "client/cli/admin/admin.h"
+#include "client/admin/leaders.h"
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/command.h"
 #include "client/cli/interrupt.h"
@@ -196,7 +196,7 @@ TEST(Leaders, MoveUntilNobodyLeadsTwoMoreThanAnother) {
     }
     for (const auto& g : map.groups) hints[1].leads.push_back(g.id);
     int moves = 0;
-    while (const auto next = nextLeaderMove(map, hints)) {
+    while (const auto next = admin::nextLeaderMove(map, hints)) {
         ASSERT_LT(moves++, 5);
         std::erase(hints[next->from.value].leads, next->group);
         hints[next->to.server.value].leads.push_back(next->group);
@@ -206,7 +206,7 @@ TEST(Leaders, MoveUntilNobodyLeadsTwoMoreThanAnother) {
     // To who is away nothing is handed over.
     hints[1].leads.push_back(hints[2].leads[0]);
     hints[2] = {};
-    EXPECT_FALSE(nextLeaderMove(map, hints));
+    EXPECT_FALSE(admin::nextLeaderMove(map, hints));
 }
 
 TEST(Voters, AreThereWithTheVeryCopyThatVotes) {
@@ -216,13 +216,13 @@ TEST(Voters, AreThereWithTheVeryCopyThatVotes) {
         server.store = server.id.value;
         hints[server.id.value].up = true;
     }
-    EXPECT_EQ(votersThere(map, map.groups[0], hints), 3u);
+    EXPECT_EQ(admin::votersThere(map, map.groups[0], hints), 3u);
     map.servers[0].store = 77; // came back with another one
-    EXPECT_EQ(votersThere(map, map.groups[0], hints), 2u);
+    EXPECT_EQ(admin::votersThere(map, map.groups[0], hints), 2u);
     hints[2].up = false;
-    EXPECT_EQ(votersThere(map, map.groups[0], hints), 1u);
+    EXPECT_EQ(admin::votersThere(map, map.groups[0], hints), 1u);
     map.servers.pop_back();
-    EXPECT_EQ(votersThere(map, map.groups[0], hints), 0u);
+    EXPECT_EQ(admin::votersThere(map, map.groups[0], hints), 0u);
 }
 
 TEST(Disks, AreNamedByTheirNumberOrTheirServer) {
@@ -233,14 +233,14 @@ TEST(Disks, AreNamedByTheirNumberOrTheirServer) {
         disk.server = ServerId{id == 3 ? 2 : id};
         map.disks.push_back(disk);
     }
-    EXPECT_EQ(diskNamed(map, "12")->id.value, 12u);
-    EXPECT_EQ(diskNamed(map, "shard-1")->id.value, 11u);
-    EXPECT_EQ(diskNamed(map, "shard-2").code(), Code::Invalid); // it has two
-    EXPECT_NE(diskNamed(map, "shard-2").error().detail.find("12, 13"), std::string::npos);
-    EXPECT_FALSE(diskNamed(map, "shard-3"));
-    EXPECT_EQ(serverNamed(map, "2")->name, "shard-2");
-    EXPECT_EQ(serverNamed(map, "shard-2")->id.value, 2u);
-    EXPECT_FALSE(serverNamed(map, "nobody"));
+    EXPECT_EQ(admin::diskNamed(map, "12")->id.value, 12u);
+    EXPECT_EQ(admin::diskNamed(map, "shard-1")->id.value, 11u);
+    EXPECT_EQ(admin::diskNamed(map, "shard-2").code(), Code::Invalid); // it has two
+    EXPECT_NE(admin::diskNamed(map, "shard-2").error().detail.find("12, 13"), std::string::npos);
+    EXPECT_FALSE(admin::diskNamed(map, "shard-3"));
+    EXPECT_EQ(admin::serverNamed(map, "2")->name, "shard-2");
+    EXPECT_EQ(admin::serverNamed(map, "shard-2")->id.value, 2u);
+    EXPECT_FALSE(admin::serverNamed(map, "nobody"));
 }
 
 } // namespace

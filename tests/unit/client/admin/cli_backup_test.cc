@@ -5,7 +5,7 @@
 #include <fstream>
 #include "client/admin/backup_file.h"
 
-namespace skua::cli {
+namespace skua::admin {
 namespace {
 
 namespace fs = std::filesystem;
@@ -84,4 +84,4 @@ TEST_F(CliBackup, AFolderGivesItsNewestBackup) {
 }
 
 } // namespace
-} // namespace skua::cli
+} // namespace skua::admin

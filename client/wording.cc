@@ -1,10 +1,10 @@
-// Names may have any byte but '/' and NUL: on a terminal they are quoted, as GNU's ls does ("shell-escape").
-#include <unistd.h>
+#include "client/wording.h"
+
+#include <cctype>
 #include <cstdio>
 #include <cstring>
-#include "client/cli/command.h"
 
-namespace skua::cli {
+namespace skua::client {
 
 namespace {
 
@@ -70,9 +70,23 @@ std::string shellQuoted(const std::string& text) {
     return out + "'";
 }
 
-std::string shownName(const std::string& name) {
-    static const bool terminal = isatty(1) != 0;
-    return terminal ? shellQuoted(name) : name;
+std::string told(const Error& error) {
+    const std::size_t colon = error.detail.rfind(": ");
+    if (colon == std::string::npos) return error.message();
+    std::string last = error.detail.substr(colon + 2);
+    for (char& c : last) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    const bool vague = error.code == Code::Io || error.code == Code::Busy;
+    return vague || last.starts_with(text(error.code)) ? error.detail : error.message();
 }
 
-} // namespace skua::cli
+std::string humanBytes(u64 bytes) {
+    const char* units[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+    double n = static_cast<double>(bytes);
+    int unit = 0;
+    for (; n >= 1024 && unit < 6; unit++) n /= 1024;
+    char text[32];
+    std::snprintf(text, sizeof text, unit == 0 ? "%.0f %s" : "%.1f %s", n, units[unit]);
+    return text;
+}
+
+} // namespace skua::client

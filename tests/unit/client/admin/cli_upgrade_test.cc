@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 #include "client/admin/upgrade.h"
 
-namespace skua::cli {
+namespace skua::admin {
 namespace {
 
 using registry::Behind;
@@ -107,4 +107,4 @@ TEST_F(CliUpgrade, WhereTheRegistryRunsAnEarlierReleaseThatIsWhatToUpgrade) {
 }
 
 } // namespace
-} // namespace skua::cli
+} // namespace skua::admin

@@ -6,7 +6,7 @@
 #include "shard/names/entries.h"
 #include "tests/unit/support/client_world.h"
 
-namespace skua::cli {
+namespace skua::admin {
 namespace {
 
 // A small tree of facts: root / a (directory on another shard) / f, f also in the root; a past name of f.
@@ -230,4 +230,4 @@ TEST(Fsck, ServersOfAnOlderReleaseAreNoProblemAndItIsSaid) {
 }
 
 } // namespace
-} // namespace skua::cli
+} // namespace skua::admin

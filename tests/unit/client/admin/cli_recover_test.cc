@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 #include "client/admin/recovery.h"
 
-namespace skua::cli {
+namespace skua::admin {
 namespace {
 
 struct CliRecover : testing::Test {
@@ -77,4 +77,4 @@ TEST_F(CliRecover, GroupsThatAreNotNextToEachOtherAreNamed) {
 }
 
 } // namespace
-} // namespace skua::cli
+} // namespace skua::admin
