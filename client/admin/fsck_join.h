@@ -33,7 +33,6 @@ public:
     Findings findings() const;
     // What each transaction has locked: findings, if it has ended.
     const std::map<TxnId, Findings>& locks() const { return locks_; }
-    u64 inodes() const { return nodes_.size(); }
 
 private:
     struct Node {

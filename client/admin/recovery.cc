@@ -1,6 +1,7 @@
 #include "client/admin/recovery.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <algorithm>
 
 namespace skua::admin {
@@ -50,18 +51,18 @@ Result<Copy> choose(const std::vector<Copy>& copies, const Recover& o) {
     const Copy *kept = nullptr, *alone = nullptr;
     std::size_t there = 0;
     std::string leads;
+    std::vector<std::string> names;
     for (const Copy& c : copies) {
+        names.push_back(c.name);
         if (c.name == o.keep) kept = &c;
         if (!c.status) continue;
         if (c.status->leading) leads = c.name;
         if (wentOn(*c.status)) alone = &c;
         there += c.status->trouble.empty();
     }
-    if (!kept) {
-        std::string names;
-        for (const Copy& c : copies) names += (names.empty() ? "" : ", ") + c.name;
-        return Error(Code::Invalid, fmt::format("{} has no copy of {}; the members are {}", o.keep, o.group, names));
-    }
+    if (!kept)
+        return Error(Code::Invalid,
+                     fmt::format("{} has no copy of {}; the members are {}", o.keep, o.group, fmt::join(names, ", ")));
     if (!kept->status)
         return Error(Code::Unavailable,
                      fmt::format("{} does not answer, or has no copy of {}. Start it; if its data was set aside, that is in "

@@ -58,8 +58,7 @@ Result<int> rebuildOnMachine(const ServerEnv& env, const std::string& folder, co
     std::error_code ec;
     std::vector<std::string> aside;
     if (fs::exists(folder, ec)) {
-        std::string to = folder + ".lost";
-        for (int i = 2; fs::exists(to, ec); i++) to = fmt::format("{}.lost-{}", folder, i);
+        const std::string to = unusedPath(folder + ".lost");
         TRY_OK(durable::rename(folder, to));
         aside.push_back(to);
     }

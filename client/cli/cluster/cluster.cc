@@ -51,48 +51,39 @@ namespace {
 
 constexpr u64 kWatchMs = 3000; // a process that ends meanwhile had been told to
 
-bool waitEnded(const LocalCluster& cluster, const std::vector<std::string>& names, int seconds) {
-    for (int i = 0; i < seconds * 100; i++) {
-        bool any = false;
-        for (const auto& name : names) any = any || !cluster.gone(name);
-        if (!any) return true;
-        std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    }
-    return false;
+bool waitEnded(const LocalCluster& cluster, const std::vector<std::string>& names, u64 seconds) {
+    const auto gone = [&](const std::string& name) { return cluster.gone(name); };
+    return waitUntil(seconds * 1000, [&] { return std::ranges::all_of(names, gone); });
 }
 
-int status(const std::string& dir, bool json) {
-    auto cluster = existingCluster(dir);
-    if (!cluster) return fail(cluster.error().detail);
+int status(const LocalCluster& cluster, bool json) {
     nlohmann::json out = nlohmann::json::array();
     int ended = 0;
-    for (const auto& name : cluster->names()) {
-        const auto pid = cluster->running(name);
-        const auto ending = pid ? std::nullopt : cluster->pidOf(name); // its locks and port may be held yet
+    for (const auto& name : cluster.names()) {
+        const auto pid = cluster.running(name);
+        const auto ending = pid ? std::nullopt : cluster.pidOf(name); // its locks and port may be held yet
         if (!pid) ended++;
         if (json) {
             nlohmann::json one = {{"name", name}, {"running", pid.has_value()}, {"ending", ending.has_value()}};
             if (pid) one["pid"] = *pid;
-            else one["last_log_line"] = cluster->lastLogLine(name);
+            else one["last_log_line"] = cluster.lastLogLine(name);
             out.push_back(one);
         } else if (pid) {
             print(name + "  running  pid " + std::to_string(*pid) + "\n");
         } else if (ending) {
             print(name + "  ending  pid " + std::to_string(*ending) + "\n");
         } else {
-            print(name + "  ended  " + cluster->lastLogLine(name) + "\n");
+            print(name + "  ended  " + cluster.lastLogLine(name) + "\n");
         }
     }
     if (json) print(out);
     return ended ? kFailed : kFine;
 }
 
-int killOne(const std::string& dir, const std::string& name) {
-    auto cluster = existingCluster(dir);
-    if (!cluster) return fail(cluster.error().detail);
-    if (cluster->retired(name)) return kFine;
-    if (auto ok = cluster->signal(name, SIGKILL); !ok) return fail(ok.error().detail);
-    return waitEnded(*cluster, {name}, 10) ? kFine : fail(name + " does not end");
+int killOne(const LocalCluster& cluster, const std::string& name) {
+    if (cluster.retired(name)) return kFine;
+    if (auto ok = cluster.signal(name, SIGKILL); !ok) return fail(ok.error().detail);
+    return waitEnded(cluster, {name}, 10) ? kFine : fail(name + " does not end");
 }
 
 Result<Started> startOne(LocalCluster& cluster, const std::string& name, u64 watch_ms) {
@@ -124,48 +115,40 @@ Result<Started> startedForGood(const LocalCluster& cluster, const std::string& n
     return cluster.stillRuns(name);
 }
 
-int logs(const std::string& dir, const std::string& name, bool follow, u64 lines) {
-    auto cluster = existingCluster(dir);
-    if (!cluster) return fail(cluster.error().detail);
-    if (auto known = cluster->commandOf(name); !known) return fail(known.error().detail);
-    const std::string count = std::to_string(lines), path = cluster->logPath(name);
+int logs(const LocalCluster& cluster, const std::string& name, bool follow, u64 lines) {
+    if (auto known = cluster.commandOf(name); !known) return fail(known.error().detail);
+    const std::string count = std::to_string(lines), path = cluster.logPath(name);
     if (follow) execlp("tail", "tail", "-n", count.c_str(), "-F", path.c_str(), static_cast<char*>(nullptr));
     else execlp("tail", "tail", "-n", count.c_str(), path.c_str(), static_cast<char*>(nullptr));
     return fail("tail cannot be run");
 }
 
-} // namespace
-
-int clusterStart(const std::string& dir, const std::vector<std::string>& names) {
-    auto cluster = existingCluster(dir);
-    if (!cluster) return fail(cluster.error().detail);
+int clusterStart(LocalCluster& cluster, const std::vector<std::string>& names) {
     const auto began = std::chrono::steady_clock::now();
     int code = kFine;
     for (const std::string& name : names) {
         const auto passed = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::steady_clock::now() - began);
         std::error_code ec;
-        const std::uintmax_t logged = std::filesystem::file_size(cluster->logPath(name), ec);
-        auto one = startOne(*cluster, name, kWatchMs - std::min<u64>(kWatchMs, static_cast<u64>(passed.count())));
+        const std::uintmax_t logged = std::filesystem::file_size(cluster.logPath(name), ec);
+        auto one = startOne(cluster, name, kWatchMs - std::min<u64>(kWatchMs, static_cast<u64>(passed.count())));
         if (one && !one->already && !name.starts_with("blocks-") && !name.starts_with("mount"))
-            one = startedForGood(*cluster, name, ec ? 0 : static_cast<std::streamoff>(logged));
+            one = startedForGood(cluster, name, ec ? 0 : static_cast<std::streamoff>(logged));
         if (one) print(name + (one->already ? "  already running" : "  started") + "  pid " + std::to_string(one->pid) + "\n");
         else code = fail(one.error().detail);
     }
     return code;
 }
 
-int clusterDown(const Settings&, const std::string& dir, bool force) {
-    auto cluster = existingCluster(dir);
-    if (!cluster) return fail(cluster.error().detail);
-    if (auto locked = cluster->lock(); !locked) return fail(locked.error().detail);
+int clusterDown(LocalCluster& cluster, const std::string& dir, bool force) {
+    if (auto locked = cluster.lock(); !locked) return fail(locked.error().detail);
     int code = kFine;
     std::string said; // printed at the end, because a closed pipe ends this program
-    for (const auto& m : mountsOf(*cluster)) {
+    for (const auto& m : mountsOf(cluster)) {
         if (!mountedType(m.point).starts_with("fuse.skua")) continue; // its driver is told to go below, if there is one
         // Another cluster may be mounted there by now.
-        if (const auto driver = client::DriverLink::toMount(m.point); driver && cluster->recordedPid(m.name) != driver->pid())
+        if (const auto driver = client::DriverLink::toMount(m.point); driver && cluster.recordedPid(m.name) != driver->pid())
             continue;
-        ::setenv("SKUA_CONFIG", cluster->configPath().c_str(), 1);
+        ::setenv("SKUA_CONFIG", cluster.configPath().c_str(), 1);
         const auto gone = unmountNow(m.point, force);
         if (gone.code() == Code::Io) code = fail(gone.error().detail); // nothing brings that back: the rest goes down
         else if (gone || (gone.code() == Code::Unavailable && mountedType(m.point).empty()))
@@ -173,48 +156,50 @@ int clusterDown(const Settings&, const std::string& dir, bool force) {
         else if (!force) return fail(gone.error().detail);
     }
     std::set<std::string> outliving;
-    for (const auto& m : mountsOf(*cluster))
-        if (!cluster->gone(m.name)) outliving.insert(m.name);
+    for (const auto& m : mountsOf(cluster))
+        if (!cluster.gone(m.name)) outliving.insert(m.name);
     // Those who write first, those who answer them last.
     std::size_t servers = 0;
     for (const char* kind : {"mount", "blocks-", "shard-", "cdc-", "registry-"}) {
         std::vector<std::string> some;
-        for (const auto& name : cluster->names())
-            if (name.starts_with(kind) && !cluster->gone(name)) some.push_back(name);
-        for (const auto& name : some) (void)cluster->signal(name, SIGTERM);
+        for (const auto& name : cluster.names())
+            if (name.starts_with(kind) && !cluster.gone(name)) some.push_back(name);
+        for (const auto& name : some) (void)cluster.signal(name, SIGTERM);
         const bool drivers = std::string_view(kind) == "mount";
         if (!drivers) servers += some.size();
-        if (waitEnded(*cluster, some, drivers && !force ? 90 : 10)) continue;
-        for (const auto& name : some) (void)cluster->signal(name, SIGKILL);
-        if (!waitEnded(*cluster, some, 10))
+        if (waitEnded(cluster, some, drivers && !force ? 90 : 10)) continue;
+        for (const auto& name : some) (void)cluster.signal(name, SIGKILL);
+        if (!waitEnded(cluster, some, 10))
             code = fail("some processes do not end; `skua cluster status --dir " + dir + "` names them");
     }
-    for (const auto& m : mountsOf(*cluster)) {
-        if (!cluster->gone(m.name)) continue;
-        if (auto gone = forgetMount(*cluster, m.name); !gone) code = fail(gone.error().detail);
+    for (const auto& m : mountsOf(cluster)) {
+        if (!cluster.gone(m.name)) continue;
+        if (auto gone = forgetMount(cluster, m.name); !gone) code = fail(gone.error().detail);
         else if (outliving.contains(m.name))
             said +=
                 "Stopped the driver of " + m.point +
                 ", which has committed all changes. Copies of the mount, such as in another mount namespace, no longer work.\n";
     }
-    for (const auto& name : cluster->names())
-        if (cluster->gone(name)) cluster->forget(name);
+    for (const auto& name : cluster.names())
+        if (cluster.gone(name)) cluster.forget(name);
     print(said +
           (servers ? fmt::format("Stopped {} server{}.\n", servers, servers == 1 ? "" : "s") : "No server was running.\n"));
     return code;
 }
+
+} // namespace
 
 void addCluster(Commands& all) {
     {
         auto o = std::make_shared<UpOptions>();
         auto given = std::make_shared<Flags*>(nullptr);
         Flags& f = all.add("cluster up", "Starts a cluster on this machine, and waits until it works; can be repeated",
-                           "skua cluster up --disks 8 --mount ~/skua", [&all, o, given] {
+                           "skua cluster up --disks 8 --mount ~/skua", [o, given] {
                                o->disks_given = (*given)->given("--disks");
                                o->shards_given = (*given)->given("--shards");
                                o->replicas_given = (*given)->given("--replicas");
                                o->dir = clusterDir(o->dir);
-                               return clusterUp(all.settings, *o);
+                               return clusterUp(*o);
                            });
         *given = &f;
         f.option("--dir", o->dir, "Folder of the cluster (default: SKUA_DIR, or ~/.local/share/skua/default)");
@@ -230,7 +215,7 @@ void addCluster(Commands& all) {
     {
         auto o = std::make_shared<AddDiskOptions>();
         Flags& f = all.add("cluster add-disk", "Adds a disk to a running cluster on this machine",
-                           "skua cluster add-disk /mnt/ssd/skua", [&all, o] { return clusterAddDisk(all.settings, *o); });
+                           "skua cluster add-disk /mnt/ssd/skua", [o] { return clusterAddDisk(*o); });
         f.positional("PATH", o->path, "An empty folder on the disk; without it, the disk is a folder of the cluster", false);
         f.option("--dir", o->dir, "Folder of the cluster");
         f.option("--capacity", o->capacity,
@@ -242,39 +227,32 @@ void addCluster(Commands& all) {
         bool force = false, json = false, follow = false;
         u64 lines = 20;
     };
-    auto withDir = [&all](const std::string& name, const std::string& help, const std::string& example, auto run) {
-        auto o = std::make_shared<Dir>();
-        Flags& f = all.add(name, help, example, [o, run, &all] { return run(all, *o); });
+    auto o = std::make_shared<Dir>();
+    const auto add = [&](const char* name, const char* help, const char* example, auto run) -> Flags& {
+        Flags& f = all.add(name, help, example, [o, run] {
+            auto cluster = existingCluster(clusterDir(o->dir));
+            return cluster ? run(*cluster) : fail(cluster.error().detail);
+        });
         f.option("--dir", o->dir, "Folder of the cluster");
-        return std::pair<Flags*, std::shared_ptr<Dir>>(&f, o);
+        return f;
     };
-    {
-        auto [f, o] = withDir("cluster down", "Stops the cluster; its data stays", "skua cluster down",
-                              [](Commands& c, Dir& d) { return clusterDown(c.settings, clusterDir(d.dir), d.force); });
-        f->flag("--force", o->force, "Unmount even if programs use the mount");
-    }
-    {
-        auto [f, o] = withDir("cluster status", "Lists the processes, and which of them have ended", "skua cluster status",
-                              [](Commands&, Dir& d) { return status(clusterDir(d.dir), d.json); });
-        f->flag("--json", o->json, "Print JSON");
-    }
-    {
-        auto [f, o] = withDir("cluster kill", "Ends a process with kill -9, to try what happens", "skua cluster kill blocks-3",
-                              [](Commands&, Dir& d) { return killOne(clusterDir(d.dir), d.name); });
-        f->positional("NAME", o->name, "As in `cluster status`");
-    }
-    {
-        auto [f, o] = withDir("cluster start", "Starts processes that have ended", "skua cluster start blocks-3",
-                              [](Commands&, Dir& d) { return clusterStart(clusterDir(d.dir), d.names); });
-        f->positional("NAME", o->names, "As in `cluster status`");
-    }
-    {
-        auto [f, o] = withDir("cluster logs", "Shows the last lines of a process's log", "skua cluster logs -f shard-0",
-                              [](Commands&, Dir& d) { return logs(clusterDir(d.dir), d.name, d.follow, d.lines); });
-        f->positional("NAME", o->name, "As in `cluster status`");
-        f->flag("-f,--follow", o->follow, "Keep showing new lines");
-        f->option("-n,--lines", o->lines, "Number of lines");
-    }
+    add("cluster down", "Stops the cluster; its data stays", "skua cluster down", [o](LocalCluster& c) {
+        return clusterDown(c, clusterDir(o->dir), o->force);
+    }).flag("--force", o->force, "Unmount even if programs use the mount");
+    add("cluster status", "Lists the processes, and which of them have ended", "skua cluster status", [o](LocalCluster& c) {
+        return status(c, o->json);
+    }).flag("--json", o->json, "Print JSON");
+    add("cluster kill", "Ends a process with kill -9, to try what happens", "skua cluster kill blocks-3", [o](LocalCluster& c) {
+        return killOne(c, o->name);
+    }).positional("NAME", o->name, "As in `cluster status`");
+    add("cluster start", "Starts processes that have ended", "skua cluster start blocks-3", [o](LocalCluster& c) {
+        return clusterStart(c, o->names);
+    }).positional("NAME", o->names, "As in `cluster status`");
+    Flags& f = add("cluster logs", "Shows the last lines of a process's log", "skua cluster logs -f shard-0",
+                   [o](LocalCluster& c) { return logs(c, o->name, o->follow, o->lines); });
+    f.positional("NAME", o->name, "As in `cluster status`");
+    f.flag("-f,--follow", o->follow, "Keep showing new lines");
+    f.option("-n,--lines", o->lines, "Number of lines");
 }
 
 } // namespace skua::cli

@@ -31,9 +31,7 @@ constexpr u64 kEndMs = 10'000;
 
 // Runs a program to its end, its output in `log`. Paths may have any byte: no shell.
 bool runToItsEnd(const std::vector<std::string>& command, const std::string& log) {
-    std::vector<char*> words;
-    for (const std::string& word : command) words.push_back(const_cast<char*>(word.c_str()));
-    words.push_back(nullptr);
+    const std::vector<char*> words = pointersTo(command);
     posix_spawn_file_actions_t files;
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_addopen(&files, 1, log.c_str(), O_WRONLY | O_CREAT | O_TRUNC, 0600);
@@ -144,7 +142,7 @@ Result<std::vector<std::string>> makeDisk(const LocalCluster& cluster, const New
     return command;
 }
 
-int clusterAddDisk(const Settings& settings, AddDiskOptions o) {
+int clusterAddDisk(AddDiskOptions o) {
     u64 capacity = 0;
     if (!o.capacity.empty()) {
         const auto bytes = parseBytes(o.capacity);
@@ -189,9 +187,8 @@ int clusterAddDisk(const Settings& settings, AddDiskOptions o) {
     if (auto known = cluster->rememberCommand({disk.server, *command}); !known) return fail(known.error());
     if (auto counted = cluster->configure("disks", std::to_string(disks + 1)); !counted) return fail(counted.error());
     if (auto served = cluster->serve({disk.server, *command}); !served) return fail(served.error().detail);
-    Settings ours = settings;
-    ours.config = cluster->configPath();
-    return withProcess(ours, [&](client::Process& process) { return waitForDisk(process, *cluster, disk.server, disk.folder); });
+    return withProcess({cluster->configPath()},
+                       [&](client::Process& process) { return waitForDisk(process, *cluster, disk.server, disk.folder); });
 }
 
 std::map<u32, std::string> diskFolders(client::Process& process) {

@@ -22,7 +22,7 @@ Result<std::vector<std::string>> makeDisk(const LocalCluster& cluster, const New
 struct AddDiskOptions {
     std::string dir, path, capacity;
 };
-int clusterAddDisk(const Settings& settings, AddDiskOptions options);
+int clusterAddDisk(AddDiskOptions options);
 
 // The folders of disks, by id. If a server does not answer, only its own machine knows them.
 std::map<u32, std::string> diskFolders(client::Process& process);

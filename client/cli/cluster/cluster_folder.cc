@@ -111,11 +111,7 @@ Result<> takeOwnKey(const LocalCluster& cluster) {
     TRY(const Config config, Config::load(cluster.configPath()));
     TRY(const net::Keys old, net::Keys::load(config.path("cluster_key")));
     for (const std::string& one : {key, own})
-        if (::access(one.c_str(), F_OK) == 0) {
-            std::string aside = one + ".original";
-            for (int i = 2; ::access(aside.c_str(), F_OK) == 0; i++) aside = one + ".original-" + std::to_string(i);
-            TRY_OK(durable::rename(one, aside));
-        }
+        if (::access(one.c_str(), F_OK) == 0) TRY_OK(durable::rename(one, unusedPath(one + ".original")));
     const net::Keys fresh = net::Keys::random(old.cluster());
     TRY_OK(fresh.save(key));
     TRY_OK(net::Credentials::client(fresh, "local").saveClient(own));
@@ -134,11 +130,7 @@ Result<> moveIn(LocalCluster& cluster, const std::vector<std::string>& disks) {
     const auto before = placeBefore(cluster);
     if (!moved(cluster, before)) return before && before->inode != 0 ? Result<>(Ok{}) : writePlace(cluster);
     const bool copy = originalIsThere(cluster, *before);
-    struct Change {
-        std::string name;
-        std::vector<std::string> command;
-    };
-    std::vector<Change> changes;
+    std::vector<LocalProcess> changes;
     for (const std::string& name : cluster.names()) {
         auto command = cluster.commandOf(name);
         if (!command) continue; // empty: `up` makes it anew
@@ -154,7 +146,7 @@ Result<> moveIn(LocalCluster& cluster, const std::vector<std::string>& disks) {
         }
         changes.push_back({name, std::move(*command)});
     }
-    for (const Change& c : changes) {
+    for (const LocalProcess& c : changes) {
         const auto pid = cluster.pidOf(c.name);
         if (!pid || c.name.starts_with("mount") || holdsOurs(c.command)) continue;
         if (!copy)
@@ -170,15 +162,15 @@ Result<> moveIn(LocalCluster& cluster, const std::vector<std::string>& disks) {
         if (now != path) TRY_OK(cluster.configure(key, now));
     }
     if (copy) {
-        for (const Change& c : changes) {
+        for (const LocalProcess& c : changes) {
             if (c.name.starts_with("mount")) cluster.remove(c.name);
             ::unlink(cluster.addressPath(c.name).c_str());
         }
         TRY_OK(cluster.configure("registry", kNobody));
         TRY_OK(takeOwnKey(cluster));
     }
-    for (const Change& c : changes)
-        if (!copy || !c.name.starts_with("mount")) TRY_OK(cluster.rememberCommand({c.name, c.command}));
+    for (const LocalProcess& c : changes)
+        if (!copy || !c.name.starts_with("mount")) TRY_OK(cluster.rememberCommand(c));
     return writePlace(cluster);
 }
 
@@ -278,12 +270,11 @@ Result<> makeWhole(LocalCluster& cluster, const UpOptions& up) {
         TRY_OK(net::Credentials::client(keys, "local").saveClient(own));
     }
 
-    std::vector<std::pair<std::string, std::string>> wanted = {
-        {"cluster", toHex(keys.cluster().value)}, {"registry", ""}, {"key", "local.key"}, {"cluster_key", "cluster.key"}};
-    for (const std::string& name : cluster.names())
-        if (const std::string at = cluster.address(name); name.starts_with("registry-") && !at.empty())
-            wanted[1].second += (wanted[1].second.empty() ? "" : ", ") + at;
-    if (wanted[1].second.empty()) wanted[1].second = kNobody;
+    const std::string registry = cluster.registryAddresses();
+    std::vector<std::pair<std::string, std::string>> wanted = {{"cluster", toHex(keys.cluster().value)},
+                                                               {"registry", registry.empty() ? kNobody : registry},
+                                                               {"key", "local.key"},
+                                                               {"cluster_key", "cluster.key"}};
     // What it was made with: the registry's first command says it; else the folders, and later the map (shards).
     if (!has_data) {
         wanted.insert(wanted.end(), {{"disks", std::to_string(up.disks)},

@@ -15,10 +15,7 @@ struct UpOptions {
     u64 disks = 8, shards = 8, replicas = 3;
     bool disks_given = false, shards_given = false, replicas_given = false;
 };
-int clusterUp(const Settings& settings, UpOptions options);
-int clusterDown(const Settings& settings, const std::string& dir, bool force);
-
-int clusterStart(const std::string& dir, const std::vector<std::string>& names);
+int clusterUp(UpOptions options);
 
 // The cluster in that folder, which may have been moved. The Error says what to do.
 Result<LocalCluster> existingCluster(const std::string& dir);

@@ -101,7 +101,7 @@ Result<Setting> settingsOf(const std::vector<std::string>& set) {
 
 } // namespace
 
-int clusterUp(const Settings& settings, UpOptions o) {
+int clusterUp(UpOptions o) {
     if (o.replicas < 1 || o.replicas > 7) return usage("--replicas takes 1 to 7");
     if (o.shards < 1 || o.shards > 4096) return usage("--shards takes 1 to 4096");
     if (!o.disk.empty()) o.disks = o.disk.size();
@@ -221,9 +221,7 @@ int clusterUp(const Settings& settings, UpOptions o) {
     o.disks -= retired;
     if (ran && !started.empty()) saySlowly(fmt::format("started{}; {} other processes were running", started, ran));
 
-    Settings ours = settings;
-    ours.config = config;
-    const int served = withProcess(ours, [&](client::Process& process) {
+    const int served = withProcess({config}, [&](client::Process& process) {
         admin::Readiness seen;
         const std::string& missing = seen.missing;
         std::string said;

@@ -29,6 +29,24 @@ std::string readWhole(const std::string& path) {
     return out.str();
 }
 
+std::string firstLine(const std::string& path) {
+    const std::string text = readWhole(path);
+    return text.substr(0, text.find('\n'));
+}
+
+std::string unusedPath(const std::string& path) {
+    std::string unused = path;
+    for (int i = 2; ::access(unused.c_str(), F_OK) == 0; i++) unused = path + "-" + std::to_string(i);
+    return unused;
+}
+
+std::vector<char*> pointersTo(const std::vector<std::string>& words) {
+    std::vector<char*> out;
+    for (const std::string& word : words) out.push_back(const_cast<char*>(word.c_str()));
+    out.push_back(nullptr);
+    return out;
+}
+
 std::string valueAfter(const std::vector<std::string>& command, const std::string& flag) {
     const auto at = std::find(command.begin(), command.end(), flag);
     return at == command.end() || at + 1 == command.end() ? std::string() : *(at + 1);
@@ -53,7 +71,6 @@ namespace {
 constexpr u64 kEndingMs = 10'000; // until what is ending has ended
 constexpr u64 kOthersMs = 30'000; // until another command has started the same process
 constexpr u64 kHeldMs = 2'000;    // until a folder is let go that nobody we know of has
-constexpr int kPollUs = 5000;
 
 } // namespace
 
@@ -65,11 +82,8 @@ Result<> LocalCluster::lock() {
     const std::string at = path("LOCK");
     const int fd = ::open(at.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) return Error(Code::Io, at + ": " + std::strerror(errno));
-    if (flock(fd, LOCK_EX | LOCK_NB) != 0) {
-        const std::string holder = readWhole(at);
-        return Error(Code::Busy,
-                     dir_ + " is in use by process " + holder.substr(0, holder.find('\n')) + "; wait until it is done");
-    }
+    if (flock(fd, LOCK_EX | LOCK_NB) != 0)
+        return Error(Code::Busy, dir_ + " is in use by process " + firstLine(at) + "; wait until it is done");
     const std::string pid = std::to_string(getpid()) + "\n";
     (void)!ftruncate(fd, 0);
     (void)!pwrite(fd, pid.data(), pid.size(), 0);
@@ -112,21 +126,13 @@ Result<> LocalCluster::retire(const std::string& name) const {
 
 bool LocalCluster::retired(const std::string& name) const { return access(path("run/" + name + ".retired").c_str(), F_OK) == 0; }
 
-Life LocalCluster::life(const std::string& name) const {
-    return lifeOf(ProcessMark::parse(readWhole(path("run/" + name + ".pid"))));
-}
-
 std::optional<int> LocalCluster::running(const std::string& name) const {
-    const ProcessMark mark = ProcessMark::parse(readWhole(path("run/" + name + ".pid")));
+    const ProcessMark mark = markOf(name);
     return lifeOf(mark) == Life::kRuns ? std::optional(mark.pid) : std::nullopt;
 }
 
-int LocalCluster::recordedPid(const std::string& name) const {
-    return ProcessMark::parse(readWhole(path("run/" + name + ".pid"))).pid;
-}
-
 std::optional<int> LocalCluster::pidOf(const std::string& name) const {
-    const ProcessMark mark = ProcessMark::parse(readWhole(path("run/" + name + ".pid")));
+    const ProcessMark mark = markOf(name);
     return lifeOf(mark) != Life::kGone ? std::optional(mark.pid) : std::nullopt;
 }
 
@@ -154,9 +160,7 @@ Result<> LocalCluster::start(const LocalProcess& process) {
     const int out = ::open(out_path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
     if (out < 0) return Error(Code::Io, out_path + ": " + std::strerror(errno));
     const int null = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
-    std::vector<char*> argv;
-    for (const auto& word : process.command) argv.push_back(const_cast<char*>(word.c_str()));
-    argv.push_back(nullptr);
+    const std::vector<char*> argv = pointersTo(process.command);
     // Twice forked: the daemon is nobody's child, so nobody leaves a zombie of it.
     int tell[2];
     if (pipe2(tell, O_CLOEXEC) != 0) return Error(Code::Io, "pipe");
@@ -191,7 +195,7 @@ Result<> LocalCluster::start(const LocalProcess& process) {
 }
 
 Result<> LocalCluster::signal(const std::string& name, int number) const {
-    const auto sent = signalTo(ProcessMark::parse(readWhole(path("run/" + name + ".pid"))), number);
+    const auto sent = signalTo(markOf(name), number);
     if (sent.code() == Code::NotFound) {
         TRY_OK(commandOf(name));
         return Error(Code::NotFound, name + " does not run; `skua cluster start " + name + "` starts it");
@@ -211,9 +215,12 @@ std::string LocalCluster::lastLogLine(const std::string& name) const {
     return text.substr(text.rfind('\n') == text.npos ? 0 : text.rfind('\n') + 1);
 }
 
-std::string LocalCluster::address(const std::string& name) const {
-    const std::string text = readWhole(addressPath(name));
-    return text.substr(0, text.find('\n'));
+std::string LocalCluster::registryAddresses() const {
+    std::string all;
+    for (const std::string& name : names())
+        if (const std::string at = address(name); name.starts_with("registry-") && !at.empty())
+            all += (all.empty() ? "" : ", ") + at;
+    return all;
 }
 
 Result<> LocalCluster::configure(const std::string& key, const std::string& value) const {
@@ -251,38 +258,30 @@ bool canListen(const std::string& address) {
 
 Result<> LocalCluster::mayStart(const LocalProcess& process) const {
     const std::string& name = process.name;
-    for (u64 us = 0; life(name) == Life::kEnding; us += kPollUs) {
-        if (us >= kEndingMs * 1000)
-            return Error(Code::Busy, fmt::format("{0} was told to end, but still runs (pid {1}); `skua cluster kill {0}` ends it",
-                                                 name, pidOf(name).value_or(0)));
-        usleep(kPollUs);
-    }
+    if (!waitUntil(kEndingMs, [&] { return life(name) != Life::kEnding; }))
+        return Error(Code::Busy, fmt::format("{0} was told to end, but still runs (pid {1}); `skua cluster kill {0}` ends it",
+                                             name, pidOf(name).value_or(0)));
     if (running(name)) return Ok{};
     // Its pid file may be lost, or of another machine: the lock on its data tells.
     for (std::size_t i = 0; i + 1 < process.command.size(); i++) {
         if (process.command[i] != "--dir") continue;
         const std::string& folder = process.command[i + 1];
         int holder = 0;
-        for (u64 us = 0; (holder = holderOf(folder)) != 0; us += kPollUs) {
-            if (us >= kHeldMs * 1000)
-                return Error(Code::Busy, fmt::format("the folder {} of {} is in use by process {}; end that process first",
-                                                     folder, name, holder));
-            usleep(kPollUs);
-        }
+        if (!waitUntil(kHeldMs, [&] { return (holder = holderOf(folder)) == 0; }))
+            return Error(Code::Busy, fmt::format("the folder {} of {} is in use by process {}; end that process first", folder,
+                                                 name, holder));
     }
     return Ok{};
 }
 
 Result<std::string> LocalCluster::setAside(const LocalProcess& process) {
-    const auto others = FileLock::take(path("run/" + process.name + ".lock"), kOthersMs);
-    if (!others) return others.error();
+    TRY(const FileLock others, FileLock::take(path("run/" + process.name + ".lock"), kOthersMs));
     TRY_OK(mayStart(process));
     if (running(process.name)) return Error(Code::Busy, process.name + " runs again; another command has started it");
     std::error_code ec;
     const std::string folder = path(process.name);
     if (!fs::exists(folder, ec)) return std::string();
-    std::string aside = folder + ".lost";
-    for (int i = 2; fs::exists(aside, ec); i++) aside = folder + ".lost-" + std::to_string(i);
+    const std::string aside = unusedPath(folder + ".lost");
     fs::rename(folder, aside, ec);
     if (!ec) return aside;
     return Error(Code::Io,
@@ -291,20 +290,15 @@ Result<std::string> LocalCluster::setAside(const LocalProcess& process) {
 }
 
 Result<Started> LocalCluster::serve(LocalProcess process, u64 watch_ms, u64 limit_ms) {
-    for (u64 us = 0; us < watch_ms * 1000 && running(process.name); us += kPollUs) usleep(kPollUs);
-    const auto others = FileLock::take(path("run/" + process.name + ".lock"), kOthersMs);
-    if (!others) return others.error();
+    waitUntil(watch_ms, [&] { return !running(process.name); });
+    TRY(const FileLock others, FileLock::take(path("run/" + process.name + ".lock"), kOthersMs));
     TRY_OK(mayStart(process));
     if (auto pid = running(process.name)) return Started{*pid, true};
     const auto slash = process.command[0].rfind('/');
     TRY(process.command[0], findProgram(process.command[0].substr(slash == std::string::npos ? 0 : slash + 1)));
     const std::string before = address(process.name);
     // The kernel lets go of a killed process's sockets a moment after it is gone (io_uring ends in the background).
-    bool free = false;
-    for (int i = 0; i < 100 && !before.empty() && !free; i++) {
-        free = canListen(before);
-        if (!free) usleep(3000);
-    }
+    const bool free = !before.empty() && waitUntil(300, [&] { return canListen(before); });
     for (std::size_t i = 0; i + 1 < process.command.size(); i++)
         if (process.command[i] == "--listen") process.command[i + 1] = free ? before : "127.0.0.1:0";
     // The old address goes aside: if the start fails, the next one tries it again.
@@ -322,13 +316,8 @@ Result<Started> LocalCluster::serve(LocalProcess process, u64 watch_ms, u64 limi
         return Error(Code::Unavailable, process.name + " runs, but does not accept connections: " + lastLogLine(process.name));
     ::unlink(kept.c_str());
     if (process.name.starts_with("registry-")) {
-        const auto alone = FileLock::take(path("run/configure.lock"), kOthersMs); // several may start at once
-        if (!alone) return alone.error();
-        std::string all;
-        for (const std::string& name : names())
-            if (const std::string at = address(name); name.starts_with("registry-") && !at.empty())
-                all += (all.empty() ? "" : ", ") + at;
-        TRY_OK(configure("registry", all));
+        TRY(const FileLock alone, FileLock::take(path("run/configure.lock"), kOthersMs)); // several may start at once
+        TRY_OK(configure("registry", registryAddresses()));
     }
     return stillRuns(process.name);
 }
@@ -344,11 +333,7 @@ Result<Started> LocalCluster::stillRuns(const std::string& name) const {
 }
 
 bool LocalCluster::waitGone(const std::string& name, u64 limit_ms) const {
-    for (u64 us = 0; !gone(name); us += kPollUs) {
-        if (us >= limit_ms * 1000) return false;
-        usleep(kPollUs);
-    }
-    return true;
+    return waitUntil(limit_ms, [&] { return gone(name); });
 }
 
 } // namespace skua::cli

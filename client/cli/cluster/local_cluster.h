@@ -17,6 +17,9 @@
 
 namespace skua::cli {
 
+std::string readWhole(const std::string& path);
+std::string firstLine(const std::string& path);
+
 struct LocalProcess {
     std::string name;
     std::vector<std::string> command;
@@ -45,21 +48,24 @@ public:
     Result<> makeOwnFolders() const;                             // run/ and logs/, for the owner only
     void remember(const std::string& name, int pid) const;       // writes the pid file of a running process
     // Of the very process that was started.
-    Life life(const std::string& name) const;
+    Life life(const std::string& name) const { return lifeOf(markOf(name)); }
     std::optional<int> running(const std::string& name) const; // its pid, if it runs and is not ending
     bool gone(const std::string& name) const { return life(name) == Life::kGone; }
-    std::optional<int> pidOf(const std::string& name) const;    // unless it is gone
-    int recordedPid(const std::string& name) const;             // also if it is gone; 0: there is none
-    std::vector<std::string> names() const;                     // all that were ever started, sorted
-    Result<> signal(const std::string& name, int number) const; // also to one that is ending
-    void forget(const std::string& name) const;                 // its pid file
-    void remove(const std::string& name) const;                 // all about it: it is no process of this cluster any more
+    std::optional<int> pidOf(const std::string& name) const;                    // unless it is gone
+    int recordedPid(const std::string& name) const { return markOf(name).pid; } // also if it is gone; 0: there is none
+    std::vector<std::string> names() const;                                     // all that were ever started, sorted
+    Result<> signal(const std::string& name, int number) const;                 // also to one that is ending
+    void forget(const std::string& name) const;                                 // its pid file
+    void remove(const std::string& name) const; // all about it: it is no process of this cluster any more
     // Its disk was removed from the cluster: `up` does not make or start it again.
     Result<> retire(const std::string& name) const;
     bool retired(const std::string& name) const;
     std::string logPath(const std::string& name) const { return path("logs/" + name + ".log"); }
     std::string addressPath(const std::string& name) const { return path("run/" + name + ".addr"); }
-    std::string address(const std::string& name) const; // where it listens, or did; may be empty
+    std::string registryAddresses() const; // as skua.conf lists them
+    std::string address(const std::string& name) const {
+        return firstLine(addressPath(name));
+    } // where it listens, or did; may be empty
     std::string lastLogLine(const std::string& name) const;
     // Starts a daemon that has --listen and --address-file, and waits until it listens: at its old port if that
     // is free. One that runs is watched for watch_ms: if it ends meanwhile it is started. The registry's address is
@@ -78,6 +84,7 @@ public:
     Result<> writeConfig(const Config& config) const;                           // all of it; who may read it stays
 
 private:
+    ProcessMark markOf(const std::string& name) const { return ProcessMark::parse(readWhole(path("run/" + name + ".pid"))); }
     std::string dir_;
 };
 
@@ -87,6 +94,9 @@ std::string valueAfter(const std::vector<std::string>& command, const std::strin
 bool wasLockedOut(const std::string& last_log_line);
 // "skua-shard" beside this program, or in ../libexec/skua.
 Result<std::string> findProgram(const std::string& name);
-std::string readWhole(const std::string& path);
+// `path` if nothing has that name, or else the first free one of path-2, path-3 and so on.
+std::string unusedPath(const std::string& path);
+// For exec(): pointers into `words`, and a null pointer.
+std::vector<char*> pointersTo(const std::vector<std::string>& words);
 
 } // namespace skua::cli

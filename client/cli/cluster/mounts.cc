@@ -29,11 +29,6 @@ constexpr int kReadyMs = 60'000; // until the driver serves
 constexpr std::size_t kShownUsers = 5;
 constexpr u64 kEndMs = 90'000; // until it has committed what it has, and ended
 
-std::string firstLine(const std::string& path) {
-    const std::string text = readWhole(path);
-    return text.substr(0, text.find('\n'));
-}
-
 // The kernel has let go of the driver, or never had one.
 bool hungUp(int wrong) { return wrong == ENOTCONN || wrong == ECONNABORTED; }
 

@@ -19,6 +19,7 @@ namespace fs = std::filesystem;
 
 namespace {
 
+constexpr unsigned kPollMs = 5;
 constexpr u64 kExitingFlag = 0x4; // PF_EXITING of include/linux/sched.h, in field 9 of stat
 
 struct Stat {
@@ -63,10 +64,7 @@ bool hasToEnd(int pid) {
     return false;
 }
 
-std::string bootId() {
-    const std::string text = readWhole("/proc/sys/kernel/random/boot_id");
-    return text.substr(0, text.find('\n'));
-}
+std::string bootId() { return firstLine("/proc/sys/kernel/random/boot_id"); }
 
 } // namespace
 
@@ -81,6 +79,14 @@ ProcessMark ProcessMark::parse(const std::string& text) {
 }
 
 std::string ProcessMark::text() const { return std::to_string(pid) + " " + std::to_string(started) + " " + boot + "\n"; }
+
+bool waitUntil(u64 limit_ms, const std::function<bool()>& done) {
+    for (u64 ms = 0; !done(); ms += kPollMs) {
+        if (ms >= limit_ms) return false;
+        usleep(kPollMs * 1000);
+    }
+    return true;
+}
 
 u64 startTimeOf(int pid) { return statOf("/proc/" + std::to_string(pid) + "/stat").started; }
 
@@ -111,11 +117,8 @@ Result<FileLock> FileLock::take(const std::string& path, u64 limit_ms) {
     const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
     if (fd < 0) return Error(Code::Io, path + ": " + std::strerror(errno));
     FileLock lock(fd);
-    for (u64 ms = 0; flock(fd, LOCK_EX | LOCK_NB) != 0; ms += 5) {
-        if (ms >= limit_ms) return Error(Code::Busy, path + " is in use by another command; wait until that has ended");
-        usleep(5000);
-    }
-    return lock;
+    if (waitUntil(limit_ms, [&] { return flock(fd, LOCK_EX | LOCK_NB) == 0; })) return lock;
+    return Error(Code::Busy, path + " is in use by another command; wait until that has ended");
 }
 
 FileLock::~FileLock() {

@@ -6,6 +6,7 @@
 // A pid is given to another program later; pid, start and boot together are not. Blocking calls, Linux only.
 #pragma once
 
+#include <functional>
 #include <string>
 #include "core/base/result.h"
 
@@ -20,6 +21,9 @@ struct ProcessMark {
     static ProcessMark parse(const std::string& text);
     std::string text() const;
 };
+
+// Looks every few milliseconds until `done` is true. False: it was not within the limit.
+bool waitUntil(u64 limit_ms, const std::function<bool()>& done);
 
 u64 startTimeOf(int pid); // field 22 of /proc/PID/stat; 0: no such process
 

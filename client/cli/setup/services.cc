@@ -26,13 +26,6 @@ constexpr const char *kServiceUser = "skua", *kTarget = "skua.target";
 constexpr useconds_t kPollUs = 50'000;
 constexpr unsigned kRestartSeconds = 2;
 
-std::vector<char*> pointersTo(const std::vector<std::string>& words) {
-    std::vector<char*> out;
-    for (const std::string& word : words) out.push_back(const_cast<char*>(word.c_str()));
-    out.push_back(nullptr);
-    return out;
-}
-
 bool answers(const net::SocketAddress& at) {
     const int fd = ::socket(at.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
     const bool connected = fd >= 0 && ::connect(fd, at.get(), at.size) == 0;

@@ -16,15 +16,14 @@ namespace {
 
 constexpr u64 kStartLimit = 4 * kSecond; // a new leader is chosen within one or two
 
-bool isLocal(const Config& config) {
+bool isLocal(const std::string& config) {
     std::error_code ec;
-    return std::filesystem::exists(std::filesystem::absolute(config.file(), ec).parent_path() / "run", ec);
+    return std::filesystem::exists(std::filesystem::absolute(config, ec).parent_path() / "run", ec);
 }
 
 // Of a cluster on this machine, and of mounts: which processes have ended, and the last line of their logs.
 void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, StatusReport& report) {
     const LocalCluster cluster = keeperOf(config);
-    std::error_code ec;
     report.facts["mounts"] = nlohmann::json::array();
     for (const auto& m : mounts) {
         std::string waiting;
@@ -32,7 +31,7 @@ void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, 
         report.facts["mounts"].push_back(
             {{"name", m.name}, {"point", m.point}, {"transport", m.transport}, {"waiting", waiting}, {"lost", m.lost}});
     }
-    report.local = std::filesystem::exists(std::filesystem::path(config).parent_path() / "run", ec);
+    report.local = isLocal(config);
     for (const auto& name : cluster.names()) {
         if (cluster.pidOf(name)) continue;
         const auto mount = std::ranges::find(mounts, name, &MountPoint::name);
@@ -77,7 +76,7 @@ std::string mountsText(const std::string& config, const std::vector<MountPoint>&
 int withProcessOrAdvice(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits) {
     const auto config = Config::find(settings.config);
     const auto registry = config ? config->registry() : Result<std::vector<std::string>>(Code::NotFound);
-    if (!registry || config->file().empty() || isLocal(*config)) return withProcess(settings, work, limits);
+    if (!registry || config->file().empty() || isLocal(config->file())) return withProcess(settings, work, limits);
     client::ProcessOptions options;
     options.config = settings.config;
     options.client.limits = limits;

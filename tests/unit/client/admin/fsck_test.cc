@@ -101,10 +101,9 @@ void lock(test::World& w, const std::string& name, bool locked = true) {
     });
 }
 Fsck check(test::World& w) {
-    Fsck found;
-    const auto done = w.run(fsck(w.client, found));
+    const auto done = w.run(fsck(w.client));
     EXPECT_TRUE(done) << done.error().message();
-    return found;
+    return done ? *done : Fsck{};
 }
 std::string problemsOf(test::World& w) {
     std::string all;
