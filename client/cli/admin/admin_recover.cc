@@ -42,9 +42,9 @@ public:
 
     Result<int> one(const Config& config, const admin::Recover& o) {
         if (o.group != "registry")
-            return connected([&](client::Process& process, net::Pool& pool) { return group(process, pool, o); });
+            return connected([&](client::Process& process, net::Pool& pool) { return recoverGroup(process, pool, o); });
         TRY(const auto addresses, config.registry());
-        return registry(o, addresses);
+        return recoverRegistry(o, addresses);
     }
 
     // The registry comes first, since only it knows the other groups.
@@ -57,7 +57,7 @@ public:
                 return fail("the registry lost its majority, and none of the servers named with --keep has a working copy");
             print("registry: most of its members do not work; will continue with the copy of " + state.keep +
                   ". The other groups come next\n");
-            if (!agreed(wanted_.yes) || exitCode(registry({"registry", state.keep}, addresses)) != kFine) return kFailed;
+            if (!agreed(wanted_.yes) || exitCode(recoverRegistry({"registry", state.keep}, addresses)) != kFine) return kFailed;
             done_.push_back(kRegistryGroup);
         }
         return connected([&](client::Process& process, net::Pool& pool) { return byPlan(process, pool); });
@@ -71,7 +71,7 @@ private:
         });
     }
 
-    Result<int> group(client::Process& process, net::Pool& pool, const admin::Recover& o) {
+    Result<int> recoverGroup(client::Process& process, net::Pool& pool, const admin::Recover& o) {
         std::optional<Error> locked_out;
         const auto done = process.run(admin::recoverGroup(process.client(), pool, o, locked_out));
         if (locked_out)
@@ -81,7 +81,7 @@ private:
         return o.damaged ? reportDamaged(o) : report(process.client().cluster.map(), o, *done);
     }
 
-    Result<int> registry(const admin::Recover& o, const std::vector<std::string>& addresses) {
+    Result<int> recoverRegistry(const admin::Recover& o, const std::vector<std::string>& addresses) {
         TRY(const admin::Recovered done, runBlocking(*ring_, admin::recoverRegistry(*ring_, registries_.pool(), o, addresses)));
         if (o.damaged) return reportDamaged(o);
         const int code = connected([&](client::Process& process, net::Pool& pool) -> Result<int> {
@@ -110,7 +110,7 @@ private:
         for (const admin::PlannedRecovery& one : plan) {
             const std::string name = admin::groupName(one.group);
             const int code =
-                one.refused.empty() ? exitCode(group(process, pool, {name, one.keep})) : fail(name + ": " + one.refused);
+                one.refused.empty() ? exitCode(recoverGroup(process, pool, {name, one.keep})) : fail(name + ": " + one.refused);
             (code == kFine ? done_ : failed).push_back(one.group);
         }
         if (!done_.empty()) print(admin::groupsText(done_) + (done_.size() == 1 ? " continues\n" : " continue\n"));
