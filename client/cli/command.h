@@ -17,6 +17,7 @@
 #include <vector>
 #include "client/process.h"
 #include "client/tree/walk.h"
+#include "client/wording.h"
 #include "core/base/flags.h"
 #include "core/base/values.h"
 
@@ -64,8 +65,7 @@ public:
 void flushOutput(bool fine = true);
 // The program that read our output has enough: ends with 1, silently.
 [[noreturn]] void pipeClosed();
-// The message of an error; where its detail says why, not the vaguer words of its code before it.
-std::string told(const Error& error);
+using client::told;
 // Prints "skua: message" to stderr; gives kFailed.
 int fail(const Error& error);
 int fail(const std::string& message);
@@ -100,18 +100,16 @@ inline client::Walk reportingWalk(u32 depth_most = ~0u) {
     return {[](const Error& error) { fail(error); }, depth_most};
 }
 
-// As a shell takes it, and as ls(1) shows it: 'my file', 'a'$'\n''b'; unchanged where nothing is special. What is no
-// UTF-8, and control characters, become $'\ooo'.
-std::string shellQuoted(const std::string& text);
+using client::shellQuoted;
 // For stdout: quoted on a terminal, the very bytes elsewhere.
 std::string shownName(const std::string& name);
 
 // Like a shell's: * ? [a-z].
 bool matches(const std::string& pattern, const std::string& name);
-client::Owner ourOwner();          // of new files: the user who runs us
-std::string humanBytes(u64 bytes); // "1.5 GiB"
-std::string humanTime(Wall wall);  // "2026-11-22 13:05"
-std::string modeText(u32 mode);    // "drwxr-xr-x"
+client::Owner ourOwner(); // of new files: the user who runs us
+using client::humanBytes;
+std::string humanTime(Wall wall); // "2026-11-22 13:05"
+std::string modeText(u32 mode);   // "drwxr-xr-x"
 nlohmann::json toJson(const Attributes& a);
 Wall wallNow();
 

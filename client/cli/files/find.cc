@@ -2,8 +2,8 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <unordered_map>
+#include "client/admin/endangered.h"
 #include "client/cli/all.h"
-#include "client/cli/status/endangered.h"
 
 namespace skua::cli {
 
@@ -51,7 +51,7 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
             m.spans += c.spans;
             m.unreadable += c.unreadable;
         };
-        const auto judged = co_await findEndangered(client, 0, keep);
+        const auto judged = co_await admin::findEndangered(client, 0, keep);
         for (const std::string& shard : judged.unjudged) fail("files that miss blocks could not be listed on " + shard);
         complete = judged.complete;
     }
