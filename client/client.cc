@@ -121,7 +121,6 @@ Task<> Client::giveUp(NewId id) {
 Buffer Client::blockBuffer(std::size_t size) {
     // A small block does not take a pooled buffer away from a large one.
     if (size > kPooledBlock || size <= kPooledBlock / 4) return Buffer::allocate(size);
-    if (Buffer shared = services.transport().sharedBuffer(size); !shared.empty()) return shared;
     Buffer whole = blocks.take();
     whole.shrink(size);
     return whole;

@@ -7,8 +7,7 @@
 //
 // Each block has one driver, which starts attempts (a service and a block id each): the next one when the
 // last failed, or when it is slow; the first receipt wins. Attempts that lose go on by themselves until
-// their calls end; what they wrote is never committed, and swept. An attempt keeps the job and its bytes
-// alive, because a local server reads them in place until it has made the receipt (core/net/shared_requests.h).
+// their calls end; what they wrote is never committed, and swept.
 #pragma once
 
 #include <memory>

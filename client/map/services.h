@@ -108,7 +108,6 @@ public:
 
     TaskGroup& background() { return background_; }
     Random& random() { return random_; }
-    net::Transport& transport() { return transport_; }
     Clock& clock() { return clock_; }
     Cluster& cluster() { return cluster_; }
 

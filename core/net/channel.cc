@@ -5,8 +5,6 @@
 #include <cerrno>
 #include "core/net/address.h"
 #include "core/net/dial.h"
-#include "core/net/lend.h"
-#include "core/net/shared_requests.h"
 #include "core/wire/codec.h"
 
 namespace skua::net {
@@ -107,10 +105,6 @@ Task<Result<>> Pool::Channel::connect() {
     if (!peer) co_return peer.error();
     Connection::Listener& listener = *this;
     connection_ = std::make_shared<Connection>(ring, fd, *peer, listener);
-    if (isLoopback(fd)) {
-        if (!pool_.shared_) pool_.shared_ = std::make_shared<SharedRequests>();
-        connection_->shareRequests(pool_.shared_);
-    }
     co_return Ok{};
 }
 

@@ -7,8 +7,6 @@
 #include <unistd.h>
 #include <algorithm>
 #include "core/net/lend.h"
-#include "core/net/shared_payloads.h"
-#include "core/net/shared_requests.h"
 
 namespace skua::net {
 
@@ -16,8 +14,6 @@ namespace {
 constexpr std::size_t kStagedBody = 4096;    // larger bodies are not copied together
 constexpr std::size_t kVectorsPerCall = 512; // of IOV_MAX
 constexpr std::size_t kKeepStaged = 256u << 10;
-constexpr std::size_t kCopiedPayload = 64u << 10; // lending so few bytes is not worth its system calls
-constexpr const char* kNotAgreed = "a frame refers to shared memory that was not agreed on";
 constexpr u8 kZeros[kFrameAlign] = {};
 } // namespace
 
@@ -34,7 +30,12 @@ void tuneSocket(int fd, bool loopback) {
 }
 
 Connection::Connection(Ring& ring, int fd, Peer peer, Listener& listener, std::shared_ptr<Unsent> all)
-    : ring_(ring), fd_(fd), peer_(std::move(peer)), listener_(listener), all_(std::move(all)) {}
+    : ring_(ring),
+      fd_(fd),
+      peer_(std::move(peer)),
+      listener_(listener),
+      all_(std::move(all)),
+      payloads_(all_ != nullptr, isLoopback(fd)) {}
 
 Connection::~Connection() {
     CHECK(!sending_ && !running_);
@@ -76,8 +77,7 @@ Task<Error> Connection::run() {
         (void)co_await sent;
     }
     filling_.clear();
-    shared_.reset();
-    requests_.reset();
+    payloads_.close();
     setQueued(0);
     if (soon_) ring_.removeGuest(*this);
     soon_ = false;
@@ -87,29 +87,9 @@ Task<Error> Connection::run() {
     co_return why_;
 }
 
-Result<Buffer> Connection::sharedPartOfRequest(const FrameHeader& header) {
-    if (header.offer.token != 0 && !std::exchange(requestsOffered_, true) && isLoopback(fd_)) {
-        requests_ = SharedRequests::attach(header.offer);
-        if (requests_) nextFlags_ = kFlagAttached;
-    }
-    if (header.shared.length == 0) return Buffer();
-    if (!requests_) return Error(Code::Corrupt, kNotAgreed);
-    return requests_->receive(header.shared);
-}
-
-Result<Buffer> Connection::sharedPartOfReply(const FrameHeader& header) {
-    if (header.flags & kFlagAttached) requestsAttached_ = requestsOffered_;
-    if (header.offer.token != 0 && !std::exchange(triedSharing_, true) && isLoopback(fd_))
-        shared_ = SharedPayloads::attach(header.offer);
-    if (header.shared.length == 0) return Buffer();
-    if (!shared_) return Error(Code::Corrupt, kNotAgreed);
-    return shared_->receive(header.shared);
-}
-
 Result<> Connection::received(const FrameHeader& header, Message&& message) {
     if (!open_) return Ok{}; // closed by what came before it in the same bytes
-    TRY(Buffer shared, all_ ? sharedPartOfRequest(header) : sharedPartOfReply(header));
-    if (!shared.empty()) message.payload = std::move(shared);
+    TRY_OK(payloads_.receive(header, message.payload));
     return listener_.received(*this, header, std::move(message));
 }
 
@@ -141,8 +121,8 @@ void Connection::Batch::stage(const void* from, std::size_t size) {
     bytes += size;
 }
 
-void Connection::Batch::refer(const void* from, std::size_t size) {
-    pieces.push_back({static_cast<const u8*>(from), 0, size});
+void Connection::Batch::refer(const void* from, std::size_t size, bool lent) {
+    pieces.push_back({static_cast<const u8*>(from), 0, size, lent});
     bytes += size;
 }
 
@@ -155,33 +135,14 @@ void Connection::Batch::clear() {
     staged.clear();
 }
 
-Buffer Connection::replyBuffer(std::size_t size) {
-    if (!open_ || size <= kCopiedPayload) return {};
-    if (!std::exchange(triedSharing_, true) && isLoopback(fd_)) {
-        shared_ = SharedPayloads::make();
-        if (shared_) offer_ = shared_->offer();
-    }
-    return shared_ ? shared_->take(size) : Buffer();
-}
-
-SharedPayload Connection::shareRequest(const Buffer& payload) {
-    const SharedPayload found = requests_ && payload.size() > kCopiedPayload ? requests_->find(payload) : SharedPayload{};
-    if (found.length != 0 && !std::exchange(requestsOffered_, true)) offer_ = requests_->offer();
-    return requestsAttached_ ? found : SharedPayload{};
-}
-
 u64 Connection::send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer payload) {
     if (!open_) return 0;
     CHECK(body.size() <= kMaxBody && payload.size() <= kMaxPayload);
-    SharedPayload shared;
-    if (all_ && shared_) shared = shared_->handOver(payload);
-    if (!all_ && call != kNoCall) shared = shareRequest(payload);
-    flags |= std::exchange(nextFlags_, 0);
-    if (shared.length != 0) payload = Buffer();
+    FrameHeader frame{
+        .kind = kind, .flags = flags, .call = call, .body = static_cast<u32>(body.size()), .body_sum = bodySum(body)};
+    const Payloads::Way way = payloads_.send(payload, frame);
     u8 header[kFrameHeader];
-    writeHeader({kind, flags, call, static_cast<u32>(body.size()), static_cast<u32>(payload.size()), bodySum(body),
-                 std::exchange(offer_, {}), shared},
-                header);
+    writeHeader(frame, header);
     const std::size_t before = filling_.bytes, body_size = body.size();
     filling_.stage(header, sizeof header);
     if (body_size <= kStagedBody) filling_.stage(body.data(), body_size);
@@ -190,10 +151,8 @@ u64 Connection::send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer p
         filling_.refer(filling_.bodies.back().data(), body_size);
     }
     filling_.stage(kZeros, padded(body_size) - body_size);
-    if (!payload.empty()) {
-        // Without a call there is no answer, so the payload must not be lent.
-        if (call == kNoCall) filling_.stage(payload.data(), payload.size());
-        else filling_.refer(payload.data(), payload.size());
+    if (frame.payload != 0) {
+        filling_.refer(payload.data(), payload.size(), way == Payloads::Way::kLent);
         filling_.stage(kZeros, padded(payload.size()) - payload.size());
         filling_.payloads.push_back(std::move(payload));
     }
@@ -220,13 +179,9 @@ void Connection::prepare() {
     sendRest();
 }
 
-// A caller lends large payloads to a local server, and Pool::call() keeps them until the answer. A server (it has all_) lends
-// nothing, because it does not learn when a reply has been read.
 void Connection::sendRest() {
-    const bool lending = !all_ && !leaving_.payloads.empty() && leaving_.bytes > kCopiedPayload && isLoopback(fd_);
     const auto toLend = [&](std::size_t i) {
-        return lending && i < vectors_.size() && vectors_[i].iov_len > kCopiedPayload &&
-               std::ranges::any_of(leaving_.payloads, [&](const Buffer& b) { return b.data() == leaving_.pieces[i].at; });
+        return i < vectors_.size() && leaving_.pieces[i].lent && vectors_[i].iov_len > kCopiedPayload;
     };
     const iovec first = vectors_[firstVector_];
     if (toLend(firstVector_))

@@ -1,7 +1,7 @@
 // Connection: frames over one TCP socket, both ways, after the handshake.
 //
 // Sending never waits: frames are queued, and what was queued in one turn of the ring leaves in one
-// sendmsg. Small bodies are copied together, large ones and payloads are sent from where they are.
+// sendmsg. Small bodies are copied together, large ones are sent from where they are, and payloads.h has the rest.
 // run() receives until either side closes. Used by Server and Pool; a shared_ptr because replies and
 // the kernel may outlive its owner's interest. Thread-safety: none.
 #pragma once
@@ -10,8 +10,8 @@
 #include <vector>
 #include "core/async/ring.h"
 #include "core/async/sync.h"
-#include "core/net/frame.h"
 #include "core/net/handshake.h"
+#include "core/net/payloads.h"
 #include "core/net/unsent.h"
 
 namespace skua::net {
@@ -21,9 +21,6 @@ inline constexpr std::size_t kMaxQueuedBytes = 64u << 20; // not yet given to th
 // Of answers to what was asked before it was full: who lets so much wait does not read, and is hung up on.
 inline constexpr std::size_t kMostUnsentBytes = 4 * kMaxQueuedBytes;
 inline constexpr std::size_t kMaxHeldBytes = 64u << 20; // of requests not yet answered
-
-class SharedPayloads;
-class SharedRequests;
 
 class Connection final : public std::enable_shared_from_this<Connection>, FrameSink, Completion, Guest {
 public:
@@ -50,10 +47,7 @@ public:
     // Queues one frame. The ticket tells afterwards whether the kernel may have seen it: started().
     // A closed connection takes and drops it (ticket 0).
     u64 send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer payload);
-    // A buffer for the payload of a reply, which send() need not copy (shared_payloads.h). If it is empty, use any other.
-    Buffer replyBuffer(std::size_t size);
-    // The payloads of requests that are in this memory need not go through the socket (shared_requests.h).
-    void shareRequests(std::shared_ptr<SharedRequests> memory) { requests_ = std::move(memory); }
+    Buffer replyBuffer(std::size_t size) { return open_ ? payloads_.replyBuffer(size) : plainBuffer(size); }
     bool started(u64 ticket) const { return ticket != 0 && ticket <= startedBatch_; }
     std::size_t queuedBytes() const { return queued_; }
     bool full() const { return queued_ > kMaxQueuedBytes; }
@@ -80,6 +74,7 @@ private:
         const u8* at;
         std::size_t staged_from;
         std::size_t size;
+        bool lent = false;
     }; // at null: in staged
     struct Batch {
         std::string staged;
@@ -89,15 +84,12 @@ private:
         std::size_t bytes = 0;
         void clear();
         void stage(const void* from, std::size_t size);
-        void refer(const void* from, std::size_t size);
+        void refer(const void* from, std::size_t size, bool lent = false);
     };
     Result<> received(const FrameHeader& header, Message&& message) override;
     void prepare() override;            // hands the filled batch to the kernel
     void complete(int result) override; // of a sendmsg
     void sendRest();
-    Result<Buffer> sharedPartOfRequest(const FrameHeader& header);
-    Result<Buffer> sharedPartOfReply(const FrameHeader& header);
-    SharedPayload shareRequest(const Buffer& payload);
     void setQueued(std::size_t bytes);
     bool paused() const override {
         return open_ && (outstanding_ >= kMaxOutstanding || held_ >= kMaxHeldBytes || full() || (all_ && all_->tooMuch(queued_)));
@@ -113,17 +105,11 @@ private:
     FrameParser parser_;
     Event progress_; // sent, answered or closed: look again
 
-    std::shared_ptr<SharedPayloads> shared_;
-    bool triedSharing_ = false;
-    std::shared_ptr<SharedRequests> requests_;
-    bool requestsOffered_ = false, requestsAttached_ = false;
-    MemoryOffer offer_; // for the next frame
-    u8 nextFlags_ = 0;  // likewise
-
     Batch filling_, leaving_;
     u64 fillingBatch_ = 1, startedBatch_ = 0;
     std::size_t queued_ = 0;
     std::shared_ptr<Unsent> all_;
+    Payloads payloads_;
     Progress reading_;
     std::vector<iovec> vectors_;
     std::size_t firstVector_ = 0;

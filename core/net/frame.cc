@@ -49,8 +49,7 @@ Result<FrameHeader> readHeader(const u8* from) {
     if (w.magic != kMagic) return Error(Code::Corrupt, "not a frame of ours");
     if (w.header_sum != XXH3_64bits(&w, offsetof(Wire, header_sum)))
         return Error(Code::Corrupt, "a frame's header does not match its sum");
-    const u8 known = w.flags & kFlagReply ? kFlagReply | kFlagAttached : 0;
-    if ((w.flags & ~known) != 0 || w.zero != 0) return Error(Code::Corrupt, "a frame with flags that mean nothing");
+    if ((w.flags & ~kFlagReply) != 0 || w.zero != 0) return Error(Code::Corrupt, "a frame with flags that mean nothing");
     if (w.body > kMaxBody) return Error(Code::Corrupt, "a frame with a body of " + std::to_string(w.body) + " bytes");
     if (w.payload > kMaxPayload) return Error(Code::Corrupt, "a frame with a payload of " + std::to_string(w.payload) + " bytes");
     return FrameHeader{static_cast<Kind>(w.kind), w.flags, w.call, w.body, w.payload, w.body_sum, w.offer, w.shared};

@@ -3,14 +3,14 @@
 //   offset  size
 //    0       4     magic "SKF1"
 //    4       1     kind (transport.h)
-//    5       1     flags: 1 a reply; 2 its sender has attached to the memory that a request offered
+//    5       1     flags: 1 a reply; 2 is retired (see MemoryOffer)
 //    6       2     zero
 //    8       8     call: chosen by the asking side, repeated by the reply; 0: nobody answers (kRaft only)
 //   16       4     length of the body, at most kMaxBody
 //   20       4     length of the payload, at most kMaxPayload
 //   24       8     XXH3-64 of the body
-//   32      16     an offer of shared memory (shared_payloads.h, shared_requests.h): token, process, file descriptor; or zero
-//   48       8     a payload that is in the sender's shared memory instead of in the frame: slot, length; or zero
+//   32      16     an offer of shared memory (payloads.h): token, process, file descriptor; or zero
+//   48       8     a payload that is in the server's shared memory instead of in the frame: slot, length; or zero
 //   56       8     XXH3-64 of bytes 0..55
 //   64             body, padded with zeros to a multiple of 64; then payload, padded likewise
 //
@@ -29,11 +29,13 @@
 namespace skua::net {
 
 inline constexpr std::size_t kFrameHeader = 64, kFrameAlign = 64;
-inline constexpr u8 kFlagReply = 1, kFlagAttached = 2;
+inline constexpr u8 kFlagReply = 1;
 inline constexpr u64 kNoCall = 0;
 constexpr std::size_t padded(std::size_t n) { return (n + kFrameAlign - 1) & ~(kFrameAlign - 1); }
 
-// A release that does not know an offer ignores it, so it never gets a shared payload or kFlagAttached.
+// An offer may be ignored, and then payloads stay in the frames. Servers make offers. Clients of an earlier release make them
+// too, and would use their memory after a reply with flag 2. A server sets that flag only in answer to a client's offer, and
+// only in that release, so this one never sends or receives it.
 struct MemoryOffer {
     u64 token = 0;
     u32 process = 0, fd = 0;

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include "core/net/channel.h"
-#include "core/net/shared_requests.h"
 
 namespace skua::net {
 
@@ -44,14 +43,11 @@ Task<Result<Message>> Pool::call(Address to, Message request, u64 limit_ns) {
             limit_ns = spent < limit_ns ? limit_ns - spent : 1;
         }
     }
-    // A local server reads the payload from our memory. After a failed call, the bytes may have changed. The server refuses lent
-    // pages then (lend.h), because they do not match their sums; shared_requests.h says what happens to shared ones.
+    // A local server reads the payload from our memory (payloads.h), so it is kept until the call ends.
     const Buffer lent = request.payload;
     Channel::Waiting answer(*channel, std::move(request), limit_ns);
     co_return co_await answer;
 }
-
-Buffer Pool::sharedBuffer(std::size_t size) { return shared_ ? shared_->take(size) : Buffer(); }
 
 bool Pool::post(const Address& to, Message&& message) {
     if (stopping_ || message.body.size() > kMaxBody || message.payload.size() > kMaxPayload) return false;

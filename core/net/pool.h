@@ -35,7 +35,6 @@ public:
     Pool(Ring& ring, Credentials credentials, PoolOptions options = {});
     ~Pool();
     Task<Result<Message>> call(Address to, Message request, u64 limit_ns) override;
-    Buffer sharedBuffer(std::size_t size) override;
     // False: no connection is open (call() opens one), or over 4 MiB wait there; nothing was sent.
     bool post(const Address& to, Message&& message);
     // Ends the connections to an address that has not answered a call of `asked`: the next call opens another. Those that
@@ -58,7 +57,6 @@ private:
     Credentials credentials_;
     PoolOptions options_;
     std::map<std::string, std::vector<std::shared_ptr<Channel>>> channels_;
-    std::shared_ptr<SharedRequests> shared_; // null until a server has a loopback address
     u64 turns_ = 0;
     bool stopping_ = false;
     std::unique_ptr<Offload> resolver_;

@@ -34,8 +34,8 @@ public:
     // Once; the Reply is empty afterwards.
     void send(Message&& message);
     void fail(const Error& error);
-    // A buffer for the payload that need not be copied, or an empty one: see Connection::replyBuffer().
-    Buffer buffer(std::size_t size) const { return connection_ ? connection_->replyBuffer(size) : Buffer(); }
+    // The best buffer of `size` bytes for the payload of this reply (payloads.h). It is aligned for O_DIRECT and not zeroed.
+    Buffer buffer(std::size_t size) const { return connection_ ? connection_->replyBuffer(size) : plainBuffer(size); }
     // That of who asked. An answer that needs more is refused: tooNew().
     u32 protocol() const { return connection_ ? connection_->peer().protocol : kProtocol; }
     Error tooNew(u32 needed) const;

@@ -3,8 +3,8 @@
 //
 //   | slot 0 | slot 1 | ... | control page: whether the client has attached, and which slots it holds |
 //
-// The server offers the memory in a reply (shared_memory.h). For clients that cannot attach, and while no slot is free, payloads
-// go through the socket.
+// The server offers a sealed memfd in a reply (frame.h). The client opens it through /proc, which the kernel allows to the
+// server's own user and to root. Only Payloads uses this class, and it knows what to do when the memory cannot be had.
 //
 // The server does not trust the client: no other connection ever gets this memory, and its size cannot change. A client that
 // writes to it spoils only its own replies. Buffers stay valid after the connection or the server has ended, and any thread may
@@ -13,7 +13,7 @@
 
 #include <memory>
 #include <vector>
-#include "core/net/shared_memory.h"
+#include "core/net/frame.h"
 
 namespace skua::net {
 
@@ -28,7 +28,7 @@ public:
 
     // The server's side. make() returns null if the system refuses.
     static std::shared_ptr<SharedPayloads> make();
-    const MemoryOffer& offer() const { return memory_.offer(); }
+    const MemoryOffer& offer() const { return offer_; }
     // Returns an empty buffer if the client has not attached, or if no slot is free.
     Buffer take(std::size_t size);
     // Passes the payload to the client if it came from take(). Otherwise the result has length 0.
@@ -41,12 +41,16 @@ public:
 
 private:
     struct Control;
-    static constexpr std::size_t kBytes = kSlots * kSlotBytes + 4096;
     Control& control() const;
-    u8* slotAt(std::size_t slot) const { return memory_.data() + slot * kSlotBytes; }
+    u8* slotAt(std::size_t slot) const { return memory_ + slot * kSlotBytes; }
+    bool map();
     bool addSlots();
+    void closeFile(); // no further process can attach
 
-    SharedMemory memory_{"payloads", kBytes};
+    int fd_ = -1;
+    void* reserved_ = nullptr; // contains memory_, which is aligned to huge pages
+    u8* memory_ = nullptr;
+    MemoryOffer offer_;
     std::vector<std::weak_ptr<void>> taken_; // the server's own buffers, by slot
 };
 

@@ -3,7 +3,7 @@
 //
 // A Message is a kind (which service's request or reply), a body (small: codec bytes, at most
 // kMaxBody) and a payload (bulk: whole pages of a block, at most kMaxPayload, received into an aligned
-// buffer). Thread-safety: none.
+// buffer; payloads.h has its contract). Thread-safety: none.
 #pragma once
 
 #include <string>
@@ -52,8 +52,6 @@ public:
     //   Denied, NotSupported   our key was refused; the protocol of the other side cannot express it: asking again does not help
     // An Error that the other side answered comes back as that Error.
     virtual Task<Result<Message>> call(Address to, Message request, u64 limit_ns) = 0;
-    // A buffer from which servers on this machine take payloads in place (shared_requests.h). If it is empty, use any other.
-    virtual Buffer sharedBuffer(std::size_t /*size*/) { return {}; }
 };
 
 } // namespace skua::net

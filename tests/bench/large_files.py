@@ -64,13 +64,6 @@ def fio_rates(folder):
     return {"write": rate("write", "--end_fsync=1", *alike), "read": rate("read", "--time_based", "--runtime=1")}
 
 
-def copies_through_sockets(mib, rounds):
-    """On a new cluster, because some disks slow down after many gigabytes of new data, which the baseline never writes."""
-    with Cluster(disks=8, shards=8) as c:
-        write_file(f"{c.scratch}/source", mib)
-        return [transfer(c, mib, *OWN_PROC, c.binary(), "cp", f"{c.scratch}/source", f"skua:/{i}") for i in range(rounds)]
-
-
 def bench_large(record, raw_disk, quick):
     mib, raw, found, others, fio = 128 if quick else 1024, [], {}, {}, []
     sockets = run(*OWN_PROC, "true", check=False).returncode == 0
@@ -112,8 +105,6 @@ def bench_large(record, raw_disk, quick):
                 uncache(f"{mount}/{i}")
                 measure("reading on the mount with O_DIRECT, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M", "iflag=direct")
                 measure("reading on a mount with direct_read_mib, cold", "dd", f"if={direct}/{i}", "of=/dev/null", "bs=1M", mount=direct)
-    if sockets:
-        found["skua cp into SkuaFS through sockets"] = copies_through_sockets(mib, len(raw))
     for title, rounds in found.items():
         record_transfer(record, title, rounds, raw)
     for kind in ("read", "write") if fio else ():

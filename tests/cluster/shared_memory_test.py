@@ -1,17 +1,17 @@
 #!/usr/bin/env python3
-"""Large reads and writes with block servers on the same machine, through shared memory and through sockets."""
+"""Block servers on the same machine: large reads go through shared memory if they can, and writes through sockets."""
 import os, random, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import OWN_PROC, Cluster, Skip, driver, main, promise, run, wait_for
+from harness import OWN_PROC, Cluster, Skip, driver, main, promise, run
 
 DATA = random.Random(1).randbytes(100 << 20)
 
 
-def shared_kib(pid, purpose):
-    """How much of that shared memory the process has touched."""
+def shared_kib(pid):
+    """How much of the servers' shared memory the process has touched."""
     with open(f"/proc/{pid}/smaps", encoding="utf-8") as f:
-        return sum(int(mapping.split("Rss:")[1].split()[0]) for mapping in f.read().split(f"skua-{purpose}-")[1:])
+        return sum(int(mapping.split("Rss:")[1].split()[0]) for mapping in f.read().split("skua-payloads-")[1:])
 
 
 @promise
@@ -20,18 +20,17 @@ def a_mount_reads_from_shared_memory_and_goes_on_when_its_servers_die():
         c.skua("put", "/file", input=DATA)
         with open(f"{c.mount()}/file", "rb") as f:
             first = f.read(60 << 20)
-            assert shared_kib(driver(c.mounted), "payloads") >= 4096
+            assert shared_kib(driver(c.mounted)) >= 4096
             c.kill("blocks-0")
             c.kill("blocks-1")
             assert first + f.read() == DATA
 
 
 @promise
-def a_mount_writes_through_shared_memory_and_goes_on_when_a_server_restarts():
+def a_mount_writes_through_sockets_and_goes_on_when_a_server_restarts():
     with Cluster(disks=8, shards=1) as c:
         with open(f"{c.mount()}/file", "wb") as f:
             f.write(DATA)
-            wait_for(lambda: sum(shared_kib(c.pid(f"blocks-{i}"), "requests") for i in range(8)) >= 4096, 30, "shared blocks")
             c.kill("blocks-0")
             f.write(DATA)
             c.start("blocks-0")

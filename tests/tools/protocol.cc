@@ -116,7 +116,7 @@ Made from the declarations (`make protocol`), and checked to be current by `make
 
 Integers are little-endian; `string` has a u16 length, `Bytes` and `[]` a u32 one; `?` is a byte 0 or 1 before the value; a message's tag
 is one byte before its fields (`core/wire/codec.h:encode`). Fields that a later level added (`core/base/version.h`) are encoded differently;
-`core/wire/codec.h` shows how. Frames, the handshake and their limits: `core/net/frame.h`, `core/net/handshake.h`.
+`core/wire/codec.h` shows how. Frames, the handshake and their limits: `core/net/frame.h`, `core/net/handshake.h`. How payloads travel: `core/net/payloads.h`.
 A request to a replicated service travels in a GroupRequest, its answer in a GroupReply:
 
 )");

@@ -49,13 +49,6 @@ TEST(Writer, BlocksOfASpanAreInDistinctDomainsAndWhole) {
     }
 }
 
-TEST(Writer, ABlockInSharedMemoryStaysUnchangedUntilASlowDiskHasMadeItsReceipt) {
-    World w(6);
-    w.fault(3).delay_ns = 300 * kMillisecond;
-    ASSERT_TRUE(w.put("/f", World::bytes(64u << 20)));
-    EXPECT_EQ(w.transport.finished_in_place, 4u * 6); // the disks have compared them
-}
-
 TEST(Writer, HolesCostNothingAndReadAsZeros) {
     World w;
     struct Sparse final : client::Source {

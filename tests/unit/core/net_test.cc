@@ -3,6 +3,7 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include "core/net/dial.h"
+#include "core/net/shared_payloads.h"
 #include "tests/unit/support/net_fixture.h"
 
 namespace skua::net {
@@ -317,6 +318,28 @@ TEST_F(Net, ClosesAConnectionThatLosesItsPlace) {
         EXPECT_EQ(0u, echo.requests);
     }
     EXPECT_TRUE(call("still here"));
+}
+
+// That client offers its memory with a large request. It keeps to the socket until a reply has flag 2.
+TEST_F(Net, AClientOfThePreviousReleaseKeepsToTheSocketAndStillGetsTheServersOffer) {
+    constexpr u32 kBytes = 128u << 10;
+    const auto memory = SharedPayloads::make();
+    const FrameHeader request{.kind = Kind::kBlocks, .call = 1, .body = 4, .payload = kBytes, .offer = memory->offer()};
+    const Buffer payload = pattern(kBytes, 1);
+    const std::string bytes = frame(request, "keep") + std::string(payload.view());
+    const auto fd = runBlocking(*ring, say(*ring, Credentials::client(keys, "local"), server.address(), bytes + bytes));
+    ASSERT_TRUE(fd) << fd.error().message();
+    ASSERT_TRUE(until([&] { return echo.kept.size() == 2; }));
+    EXPECT_TRUE(echo.payload.view() == payload.view());
+    EXPECT_TRUE(memory->take(kBytes).empty()) << "the server has attached";
+
+    (void)echo.kept[0].buffer(kBytes);
+    for (Reply& reply : echo.kept) reply.send({Kind::kBlocks, {}, {}});
+    u8 replies[2][kFrameHeader];
+    ASSERT_TRUE(until([&] { return ::recv(*fd, replies, sizeof replies, MSG_PEEK | MSG_DONTWAIT) == sizeof replies; }));
+    for (const u8* reply : replies) EXPECT_EQ(readHeader(reply).value().flags, kFlagReply);
+    EXPECT_TRUE(SharedPayloads::attach(readHeader(replies[0]).value().offer));
+    ::close(*fd);
 }
 
 // Asks `calls` times for a MiB, and reads no answer.

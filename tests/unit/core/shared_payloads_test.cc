@@ -18,12 +18,15 @@ protected:
         calls.spawn(ask(got));
         EXPECT_TRUE(until([&] { return !echo.kept.empty(); }));
         Message answer{Kind::kBlocks, "", echo.kept[0].buffer(kSize)};
-        if (answer.payload.empty()) answer.payload = Buffer::allocate(kSize);
-        else shared++;
-        std::ranges::fill(answer.payload.span(), letter);
+        const Buffer sent = answer.payload;
+        std::ranges::fill(sent.span(), letter);
         echo.kept[0].send(std::move(answer));
         echo.kept.clear();
         EXPECT_TRUE(until([&] { return calls.running() == 0; }));
+        if (got.empty()) return got;
+        sent.data()[0] ^= 1; // the client sees this only in shared memory
+        shared += got.data()[0] == sent.data()[0];
+        sent.data()[0] ^= 1;
         return got;
     }
     Task<> ask(Buffer& got) {

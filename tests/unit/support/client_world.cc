@@ -111,20 +111,9 @@ static net::Message answerOf(const Reply& reply) {
     return m;
 }
 
-Buffer FakeTransport::sharedBuffer(std::size_t size) {
-    const auto owner = std::make_shared<Buffer>(Buffer::allocate(size));
-    shared_[owner->data()] = owner;
-    return {owner, owner->data(), size};
-}
-
 Result<net::Message> FakeTransport::finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum) {
     Stored& s = disk.blocks[block];
     s.bytes.resize(length);
-    if (const auto source = std::exchange(s.source, std::nullopt)) {
-        const auto now = source->lock();
-        EXPECT_TRUE(now && now->view().starts_with(s.bytes)) << "the client has released or changed a block before its receipt";
-        finished_in_place++;
-    }
     std::vector<u64> sums(length / kPage);
     makePageSums(block, 0, reinterpret_cast<const u8*>(s.bytes.data()), sums);
     if (blockSum(block, sums) != sum) return Error(Code::Corrupt, "the sum is wrong");
@@ -152,8 +141,6 @@ Result<net::Message> FakeTransport::serve(BlockServiceId id, Disk& disk, const b
         auto& bytes = disk.blocks[r->id].bytes;
         if (bytes.size() < r->offset + payload.size()) bytes.resize(r->offset + payload.size());
         std::memcpy(bytes.data() + r->offset, payload.data(), payload.size());
-        if (const auto source = shared_.find(payload.data()); source != shared_.end() && !source->second.expired())
-            disk.blocks[r->id].source = source->second;
         return answerOf(Done{});
     }
     if (auto* r = std::get_if<blocks::FinishBlock>(&request)) {

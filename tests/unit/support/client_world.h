@@ -64,7 +64,6 @@ public:
         std::string bytes;
         u64 sum = 0;
         bool whole = false;
-        std::optional<std::weak_ptr<Buffer>> source; // of pieces in shared memory
     };
     struct Disk {
         Fault fault;
@@ -76,14 +75,11 @@ public:
     FakeTransport(Clock& clock, PureCluster& cluster, const net::Keys& keys) : clock_(clock), cluster_(cluster), keys_(keys) {}
 
     Task<Result<net::Message>> call(net::Address to, net::Message request, u64 limit_ns) override;
-    // Disks check that such a buffer stays unchanged until they make the receipt.
-    Buffer sharedBuffer(std::size_t size) override;
 
     // The first request that did not arrive does now.
     void arriveLate();
 
     std::map<u32, Disk> disks;
-    u64 finished_in_place = 0; // blocks
     registry::GetMap::Reply map;
     registry::Check::Reply registry_check;
     std::set<std::pair<GroupId, u8>> unknown; // requests, by tag, that these servers are too old for
@@ -107,7 +103,6 @@ private:
     PureCluster& cluster_;
     const net::Keys& keys_;
     std::optional<net::GroupRequest> late_;
-    std::map<const u8*, std::weak_ptr<Buffer>> shared_;
     Event gate_;
     u32 here_ = 0;
 };

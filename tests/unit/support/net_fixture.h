@@ -25,7 +25,7 @@ struct Echo final : Handler {
     void request(const Peer& peer, Reply reply, Message&& m) override {
         requests++;
         last = peer;
-        if (m.body == "remember") remembered = m.payload;
+        if (m.body == "keep") payload = m.payload;
         if (m.body == "keep") kept.push_back(std::move(reply));
         else if (m.body == "fail") reply.fail(Error::exists(InodeId{77}));
         else if (m.body == "drop") (void)0;
@@ -42,7 +42,7 @@ struct Echo final : Handler {
     void closed(const Peer&) override { closings++; }
     u64 requests = 0, closings = 0;
     Peer last;
-    Buffer remembered;
+    Buffer payload; // of the last request that was kept
     std::vector<Reply> kept;
 };
 
