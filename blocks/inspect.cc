@@ -1,3 +1,4 @@
+#include <fmt/format.h>
 #include <cstdio>
 #include <filesystem>
 #include "blocks/store/disk.h"
@@ -19,14 +20,14 @@ Task<Result<u64>> checkAll(Store& store) {
     u64 bad = 0;
     BlockId after;
     for (;;) {
-        CO_TRY(const auto part, co_await store.list(after, kMaxIdsPerMessage));
+        CO_TRY(const auto part, co_await store.index().list(after, kMaxIdsPerMessage));
         for (const BlockInfo& b : part) {
             after = b.id;
-            const auto good = co_await store.verify(b.id);
+            const auto good = co_await store.reader().verify(b.id);
             if (good && *good) continue;
             bad++;
-            std::printf("bad %llu.%llu.%u length=%u\n", static_cast<unsigned long long>(b.id.content.value),
-                        static_cast<unsigned long long>(b.id.reservation.value), b.id.n, b.length);
+            std::puts(
+                fmt::format("bad {}.{}.{} length={}", b.id.content.value, b.id.reservation.value, b.id.n, b.length).c_str());
         }
         if (part.size() < kMaxIdsPerMessage) co_return bad;
     }
@@ -48,38 +49,23 @@ int inspect(const std::string& dir, bool list, bool check, bool json) {
         if (!(*index)->damage().empty()) wrong.push_back("rows of the index are lost: " + (*index)->damage());
         Index::Loader count;
         count.segment = [](u32, const SegmentRow&) -> Result<> { return Ok{}; };
-        count.block = [](const BlockId&, const BlockRow&) -> Result<> { return Ok{}; };
-        count.unsettled = [&](const BlockId&, u8) -> Result<> {
-            unsettled++;
+        std::string lines;
+        count.block = [&](const BlockId& id, const BlockRow& row) -> Result<> {
+            blocks++;
+            bytes += row.length;
+            bad += row.bad;
+            if (list)
+                lines += fmt::format("{}.{}.{} length={} sum={:016x}{}\n", id.content.value, id.reservation.value, id.n,
+                                     row.length, row.sum, row.bad ? " bad" : "");
             return Ok{};
         };
+        count.unsettled = [&](const BlockId&, u8) { unsettled++; };
         if (const auto counted = (*index)->load(count); !counted) return fail(counted.error());
-        BlockId after;
-        for (;;) {
-            const auto part = (*index)->list(after, kMaxIdsPerMessage);
-            if (!part) return fail(part.error());
-            for (const BlockInfo& b : *part) {
-                after = b.id;
-                blocks++;
-                bytes += b.length;
-                bad += b.bad;
-                if (list)
-                    std::printf("%llu.%llu.%u length=%u sum=%016llx%s\n", static_cast<unsigned long long>(b.id.content.value),
-                                static_cast<unsigned long long>(b.id.reservation.value), b.id.n, b.length,
-                                static_cast<unsigned long long>(b.sum), b.bad ? " bad" : "");
-            }
-            if (part->size() < kMaxIdsPerMessage) break;
-        }
+        std::fputs(lines.c_str(), stdout);
     }
     if (used && check) {
         auto ring = Ring::makeOrExit();
-        BufferPool pieces(kMaxPiece, 8);
-        StoreOptions o;
-        o.capacity = f.capacity;
-        o.segment = f.segment;
-        o.ahead = 0;
-        o.new_disk = false;
-        Store store(*ring, dir, o, pieces);
+        Store store(*ring, dir, {.capacity = f.capacity, .segment = f.segment, .ahead = 0, .new_disk = false});
         if (const auto started = store.start(); !started) return fail(started.error());
         const auto found = runBlocking(*ring, checkAll(store));
         runBlocking(*ring, store.stop());
@@ -88,13 +74,12 @@ int inspect(const std::string& dir, bool list, bool check, bool json) {
     }
     for (const auto& w : wrong) std::printf("wrong: %s\n", w.c_str());
     const char* format =
-        json ? "{\"cluster\": \"%s\", \"service\": %u, \"incarnation\": %u, \"capacity\": %llu, \"blocks\": %llu, \"bytes\": "
-               "%llu, \"unsettled\": %llu, \"bad\": %llu, \"wrong\": %zu}\n"
-             : "cluster=%s service=%u incarnation=%u capacity=%llu blocks=%llu bytes=%llu unsettled=%llu bad=%llu wrong=%zu\n";
-    std::printf(format, toHex(f.cluster.value).c_str(), f.service.value, f.incarnation.value,
-                static_cast<unsigned long long>(f.capacity), static_cast<unsigned long long>(blocks),
-                static_cast<unsigned long long>(bytes), static_cast<unsigned long long>(unsettled),
-                static_cast<unsigned long long>(bad), wrong.size());
+        json ? R"({{"cluster": "{}", "service": {}, "incarnation": {}, "capacity": {}, "blocks": {}, "bytes": {}, )"
+               R"("unsettled": {}, "bad": {}, "wrong": {}}})"
+             : "cluster={} service={} incarnation={} capacity={} blocks={} bytes={} unsettled={} bad={} wrong={}";
+    std::puts(fmt::format(fmt::runtime(format), toHex(f.cluster.value), f.service.value, f.incarnation.value, f.capacity, blocks,
+                          bytes, unsettled, bad, wrong.size())
+                  .c_str());
     return bad || !wrong.empty() ? 1 : 0;
 }
 

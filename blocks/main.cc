@@ -60,8 +60,7 @@ Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& se
 Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service) {
     for (;;) {
         monitor.publish(observed(service));
-        Sleep nap(ring, net::kObserveNs - ring.now().value % net::kObserveNs);
-        co_await nap;
+        co_await sleepFor(ring, net::kObserveNs - ring.now().value % net::kObserveNs);
     }
 }
 

@@ -7,7 +7,7 @@
 //     table       key                 value
 //     default     'b' BlockId         BlockRow      the publication: without it there is no block
 //                 'u' BlockId         empty         its fate is still to be heard (the sweep);
-//                                     or u8         or it is unclaimed, for so many steps (Store::unclaimed)
+//                                     or u8         or it is unclaimed, for so many steps (Unsettled::unclaimed)
 //                 's' u32 segment     SegmentRow    without it the file is nobody's
 //     small       BlockId             data, then its page sums, of blocks up to kSmallBlock (blob files)
 //
@@ -57,6 +57,13 @@ inline std::string segmentKey(u32 segment) {
     wire::putKey(key, segment);
     return key;
 }
+
+// For messages and logs.
+inline std::string nameOf(const BlockId& id) {
+    return "block " + std::to_string(id.content.value) + "." + std::to_string(id.reservation.value) + "." + std::to_string(id.n);
+}
+
+constexpr bool possibleLength(u32 length) { return length != 0 && length % kPage == 0 && length <= kMaxBlock; }
 
 // Of n pages.
 constexpr u32 sumsBytes(u32 pages) { return (pages * 8 + kPage - 1) / kPage * kPage; }

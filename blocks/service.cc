@@ -25,15 +25,14 @@ constexpr std::optional<Access> accessOf() {
 
 // True: the disk stalls, and the request has been answered.
 bool refuseIfStalled(const Served& disk, const Served::Unanswered& request) {
-    if (!request.needs || !disk.store->stalls(*request.needs)) return false;
+    if (!request.needs || !disk.store->health().stalls(*request.needs)) return false;
     request.reply->fail(Error(Code::Unavailable, fmt::format("the disk {} does not respond", disk.disk.dir())));
     return true;
 }
 
 } // namespace
 
-Service::Service(Ring& ring, const net::Keys& keys)
-    : ring_(ring), keys_(keys), readKeyKey_(keys.readKeyKey()), pieces_(kMaxPiece, 128) {}
+Service::Service(Ring& ring, const net::Keys& keys) : ring_(ring), keys_(keys), readKeyKey_(keys.readKeyKey()) {}
 
 Service::~Service() { CHECK(tasks_.running() == 0); }
 
@@ -43,13 +42,13 @@ Result<std::unique_ptr<Served>> Service::load(Disk disk, StoreOptions options) {
     options.new_disk = disk.info().service == BlockServiceId{};
     const MacKey key = keys_.receiptKey(disk.info().service);
     auto served = std::make_unique<Served>(std::move(disk), key, ring_);
-    served->store = std::make_unique<Store>(ring_, served->disk.dir(), options, pieces_);
+    served->store = std::make_unique<Store>(ring_, served->disk.dir(), options);
     TRY_OK(served->store->prepare());
     return served;
 }
 
 void Service::add(std::unique_ptr<Served> served) {
-    served->store->onStall([&disk = *served] {
+    served->store->health().onStall([&disk = *served] {
         for (const Served::Unanswered& request : disk.unanswered) refuseIfStalled(disk, request);
     });
     served->store->begin();
@@ -61,12 +60,6 @@ void Service::add(std::unique_ptr<Served> served) {
     if (onAdded_) onAdded_();
 }
 
-Result<> Service::add(Disk disk, StoreOptions options) {
-    TRY(auto served, load(std::move(disk), options));
-    add(std::move(served));
-    return Ok{};
-}
-
 Task<Result<>> Service::changeFormat(Served& disk, DiskFormat format) {
     CHECK(!std::exchange(disk.changing, true));
     auto job = disk.store->io().run(Access::kWrite, [&] { return disk.disk.write(format); });
@@ -76,13 +69,6 @@ Task<Result<>> Service::changeFormat(Served& disk, DiskFormat format) {
     disk.disk.adopt(format);
     disk.receipt_key = keys_.receiptKey(format.service);
     co_return Ok{};
-}
-
-Result<> Service::setIdentity(Served& disk, BlockServiceId service, Incarnation incarnation) {
-    TRY_OK(disk.disk.setIdentity(service, incarnation));
-    disk.receipt_key = keys_.receiptKey(service);
-    disk.fenced = false;
-    return Ok{};
 }
 
 Task<> Service::stop() {
@@ -102,7 +88,7 @@ Task<> Service::stopDisk(Served& disk) {
 Task<> Service::leave(u64 limit_ns) {
     stopping_ = true;
     for (const auto& disk : disks_) tasks_.spawn(closeDisk(*disk));
-    const auto responds = [](const Served* disk) { return !disk->store->stalls(Access::kWrite); };
+    const auto responds = [](const Served* disk) { return !disk->store->health().stalls(Access::kWrite); };
     const u64 until = ring_.now().value + limit_ns;
     for (u64 now = ring_.now().value; std::ranges::any_of(closing_, responds) && now < until; now = ring_.now().value) {
         auto one = closed_.wait(ring_, until - now);
@@ -140,7 +126,7 @@ Result<Served*> Service::forWriting(BlockServiceId service, Incarnation incarnat
     return disk;
 }
 
-Receipt Service::receiptOf(const Served& disk, const BlockId& id, Store::Stored stored) const {
+Receipt Service::receiptOf(const Served& disk, const BlockId& id, Stored stored) const {
     Receipt r;
     r.service = disk.disk.info().service;
     r.incarnation = disk.disk.info().incarnation;
@@ -162,16 +148,16 @@ std::vector<std::string> Service::troubles() const {
     if (std::string text = descriptorTrouble(); !text.empty()) all.push_back(std::move(text));
     for (const auto& d : disks_) {
         const std::string& dir = d->disk.dir();
-        if (d->store->stalls(Access::kWrite))
+        if (d->store->health().stalls(Access::kWrite))
             all.push_back(fmt::format("The disk {} does not respond, so it takes no new blocks. Check it (dmesg).", dir));
         if (!d->refused.empty())
             all.push_back(
                 fmt::format("The registry refuses the disk {}: {}. It takes no new blocks; its old ones can be read while the "
                             "cluster map still lists it.",
                             dir, d->refused));
-        if (!d->store->notice().empty()) all.push_back(d->store->notice());
-        if (!d->store->damage().empty()) all.push_back(d->store->damage());
-        else if (d->store->readOnly())
+        if (!d->store->health().notice().empty()) all.push_back(d->store->health().notice());
+        if (!d->store->health().damage().empty()) all.push_back(d->store->health().damage());
+        else if (d->store->health().readOnly())
             all.push_back(
                 fmt::format("The disk {} takes no new blocks because of I/O errors. Check it, then restart this server.", dir));
     }

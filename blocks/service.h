@@ -36,7 +36,7 @@ struct Served {
     registry::DiskState state{}; // as the registry has it
     bool fenced = false;         // the disk appeared elsewhere since: no writes
     bool registered = false;
-    // The shards are being asked about every block again (Store::unsettleAll), for this incarnation.
+    // The shards are being asked about every block again (Unsettled::unsettleAll), for this incarnation.
     bool unsettling = false;
     Incarnation unsettled;
     std::string refused;   // why the registry does not take it; empty: it did not say so
@@ -53,8 +53,8 @@ struct Served {
     Adopter adopter;
     Semaphore rebuilds{kMaxRebuildsOfDisk}; // so that a disk that hangs does not hold up the others
     bool takesBlocks() const {
-        return !fenced && refused.empty() && state == registry::DiskState::kUp && !store->readOnly() && store->present() &&
-               !store->stalls(Access::kWrite);
+        return !fenced && refused.empty() && state == registry::DiskState::kUp && !store->health().readOnly() &&
+               store->health().present() && !store->health().stalls(Access::kWrite);
     }
 };
 
@@ -67,13 +67,10 @@ public:
     Result<std::unique_ptr<Served>> load(Disk disk, StoreOptions options);
     // The disk is served from now on, and stays in disks() until the end.
     void add(std::unique_ptr<Served> disk);
-    Result<> add(Disk disk, StoreOptions options); // both
     // Called after each add().
     void onAdded(std::function<void()> told) { onAdded_ = std::move(told); }
     // Writes the disk's FORMAT on a thread of that disk; info() changes when it is durable. `disk.changing` must be false.
     Task<Result<>> changeFormat(Served& disk, DiskFormat format);
-    // The same for tools that have no registry. It blocks.
-    Result<> setIdentity(Served& disk, BlockServiceId service, Incarnation incarnation);
     // For RebuildBlock, which reads from other services. Outlives this.
     void setTransport(net::Transport& transport) { transport_ = &transport; }
     Task<> stop(); // after the server's
@@ -97,7 +94,7 @@ public:
     template <class R>
     Task<Result<typename R::Reply>> handle(R request, Call& call);
     Result<Served*> forWriting(BlockServiceId service, Incarnation incarnation) const;
-    Receipt receiptOf(const Served& disk, const BlockId& id, Store::Stored stored) const;
+    Receipt receiptOf(const Served& disk, const BlockId& id, Stored stored) const;
     const MacKey& readKeyKey() const { return readKeyKey_; }
     net::Transport* transport() const { return transport_; }
     Semaphore& rebuilds() { return rebuilds_; }
@@ -118,7 +115,6 @@ private:
     const MacKey readKeyKey_;
     net::Transport* transport_ = nullptr;
     Semaphore rebuilds_{kMaxRebuilds};
-    BufferPool pieces_;
     std::vector<std::unique_ptr<Served>> disks_;
     std::map<std::string, std::string> troubles_;
     std::function<void()> onAdded_;

@@ -4,10 +4,9 @@
 namespace skua::blocks {
 
 template <>
-Task<Result<DropBlock::Reply>> Service::handle(DropBlock request, Call& call) {
-    (void)call;
+Task<Result<DropBlock::Reply>> Service::handle(DropBlock request, Call&) {
     CO_TRY(Served* const disk, diskOf(request.service));
-    disk->store->drop(request.id);
+    disk->store->writer().drop(request.id);
     co_return Done{};
 }
 

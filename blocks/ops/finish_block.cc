@@ -4,13 +4,10 @@
 namespace skua::blocks {
 
 template <>
-Task<Result<FinishBlock::Reply>> Service::handle(FinishBlock request, Call& call) {
-    (void)call;
+Task<Result<FinishBlock::Reply>> Service::handle(FinishBlock request, Call&) {
     CO_TRY(Served* const disk, diskOf(request.service));
-    CO_TRY(const Store::Stored stored, co_await disk->store->finish(request.id, request.length, request.sum));
-    FinishBlock::Reply reply;
-    reply.receipt = receiptOf(*disk, request.id, stored);
-    co_return reply;
+    CO_TRY(const Stored stored, co_await disk->store->writer().finish(request.id, request.length, request.sum));
+    co_return FinishBlock::Reply{receiptOf(*disk, request.id, stored)};
 }
 
 } // namespace skua::blocks

@@ -4,13 +4,12 @@
 namespace skua::blocks {
 
 template <>
-Task<Result<HaveBlocks::Reply>> Service::handle(HaveBlocks request, Call& call) {
-    (void)call;
+Task<Result<HaveBlocks::Reply>> Service::handle(HaveBlocks request, Call&) {
     CO_TRY(Served* const disk, diskOf(request.service));
     if (request.blocks.size() > kMaxIdsPerMessage) co_return Error(Code::TooLarge, "at most 4096 blocks in a message");
     HaveBlocks::Reply reply;
     for (const BlockId& id : request.blocks) {
-        const Store::Entry* entry = disk->store->find(id);
+        const BlockRow* entry = disk->store->catalog().find(id);
         reply.have.push_back(entry && !entry->bad);
     }
     co_return reply;

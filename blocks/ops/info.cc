@@ -4,8 +4,7 @@
 namespace skua::blocks {
 
 template <>
-Task<Result<Info::Reply>> Service::handle(Info request, Call& call) {
-    (void)call;
+Task<Result<Info::Reply>> Service::handle(Info request, Call&) {
     Info::Reply reply;
     if (request.service.value != 0) {
         CO_TRY(Served* const disk, diskOf(request.service));

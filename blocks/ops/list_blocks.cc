@@ -9,7 +9,7 @@ Task<Result<ListBlocks::Reply>> Service::handle(ListBlocks request, Call& call) 
     CO_TRY(Served* const disk, diskOf(request.service));
     if (request.limit == 0 || request.limit > kMaxIdsPerMessage) co_return Error(Code::Invalid, "a limit of 1 to 4096");
     ListBlocks::Reply reply;
-    CO_TRY(reply.blocks, co_await disk->store->list(request.after, request.limit));
+    CO_TRY(reply.blocks, co_await disk->store->index().list(request.after, request.limit));
     reply.end = reply.blocks.size() < request.limit;
     co_return reply;
 }

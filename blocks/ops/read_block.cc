@@ -11,10 +11,10 @@ Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call) {
         co_return Error(Code::Denied, "the read key is not of this content");
     const bool for_server = call.peer.role == net::Role::kServer; // repair
     if (for_server) co_await disk->background.turn();
-    const Buffer into = call.reply->buffer(request.length);
-    auto pages = co_await disk->store->read(request.id, request.offset, request.length, into);
+    const BlockReader::MakeBuffer make = [&call](std::size_t size) { return call.reply->buffer(size); };
+    auto pages = co_await disk->store->reader().read(request.id, request.offset, request.length, make);
     if (for_server) disk->background.done();
-    CO_TRY(Store::Read read, std::move(pages));
+    CO_TRY(BlockReader::Read read, std::move(pages));
     call.out = std::move(read.data);
     ReadBlock::Reply reply;
     reply.sums = std::move(read.sums);

@@ -88,15 +88,13 @@ Task<Buffer> make(net::Transport& transport, std::vector<Source>& sources, std::
         cells[s.from.index] = s.bytes.data();
         have |= 1ull << s.from.index;
     }
-    static BufferPool pieces(kMaxPiece, 4 * kMaxRebuilds); // fresh memory costs more than the decoding
-    Buffer made = length <= kMaxPiece / 2 ? Buffer::allocate(length) : pieces.take();
-    made.shrink(length);
+    Buffer made = net::plainBuffer(length); // from a pool: fresh memory costs more than the decoding
     cells[r.index] = made.data();
     CHECK(Erasure::of(r.data, r.parity).decode(have, 1ull << r.index, cells.data(), length));
     co_return made;
 }
 
-Task<Result<Store::Stored>> rebuild(Service& service, Served& disk, const RebuildBlock& r, u64 owner) {
+Task<Result<Stored>> rebuild(Service& service, Served& disk, const RebuildBlock& r, u64 owner) {
     Store& store = *disk.store;
     net::Transport& transport = *service.transport();
     const ReadKey key = readKeyOf(service.readKeyKey(), r.id.content);
@@ -108,7 +106,7 @@ Task<Result<Store::Stored>> rebuild(Service& service, Served& disk, const Rebuil
         if (s.index == r.index) old = std::move(source);
         else sources.push_back(std::move(source));
     }
-    CO_TRY(const bool whole, co_await store.open(r.id, r.length, owner));
+    CO_TRY(const bool whole, co_await store.writer().open(r.id, r.length, owner));
     for (u32 offset = 0; !whole && offset < r.length; offset += kMaxPiece) {
         const u32 length = std::min(kMaxPiece, r.length - offset);
         // The permit bounds the memory of the sources. It is returned before the write, which may hang.
@@ -118,23 +116,23 @@ Task<Result<Store::Stored>> rebuild(Service& service, Served& disk, const Rebuil
         for (Source& s : sources) s.bytes = Buffer();
         service.rebuilds().release();
         if (made.size() == 0 || service.stopping()) {
-            store.drop(r.id);
+            store.writer().drop(r.id);
             if (service.stopping()) co_return Error(Code::Unavailable, "stopping");
             co_return Error(Code::Unavailable, "too few of the span's other blocks can be read");
         }
         std::vector<u64> sums(length / kPage);
         makePageSums(r.id, offset / kPage, made.data(), sums);
         co_await disk.background.turn();
-        const auto taken = co_await store.piece(r.id, offset, std::move(made), std::move(sums));
+        const auto taken = co_await store.writer().piece(r.id, offset, std::move(made), std::move(sums));
         disk.background.done();
         if (!taken) {
-            store.drop(r.id);
+            store.writer().drop(r.id);
             co_return taken.error();
         }
     }
     // Its sum is the one that the span's row has had since the commit: else the sources are not what they say.
     co_await disk.background.turn();
-    auto stored = co_await store.finish(r.id, r.length, r.sum);
+    auto stored = co_await store.writer().finish(r.id, r.length, r.sum);
     disk.background.done();
     co_return stored;
 }
@@ -147,7 +145,7 @@ Task<Result<Receipt>> Service::rebuildHere(RebuildBlock request, u64 owner) {
     CO_TRY(Served* const disk, forWriting(request.service, request.incarnation));
     if (stopping_) co_return Error(Code::Unavailable, "stopping");
     co_await disk->rebuilds.acquire();
-    Result<Store::Stored> stored = Error(Code::Unavailable, "stopping");
+    Result<Stored> stored = Error(Code::Unavailable, "stopping");
     if (!stopping_) stored = co_await rebuild(*this, *disk, request, owner);
     disk->rebuilds.release();
     CO_TRY_OK(stored);
@@ -157,9 +155,8 @@ Task<Result<Receipt>> Service::rebuildHere(RebuildBlock request, u64 owner) {
 template <>
 Task<Result<RebuildBlock::Reply>> Service::handle(RebuildBlock request, Call& call) {
     if (call.peer.role != net::Role::kServer) co_return Error(Code::Denied, "only servers repair");
-    const u64 owner = call.peer.connection;
     RebuildBlock::Reply reply;
-    CO_TRY(reply.receipt, co_await rebuildHere(std::move(request), owner));
+    CO_TRY(reply.receipt, co_await rebuildHere(std::move(request), call.peer.connection));
     co_return reply;
 }
 

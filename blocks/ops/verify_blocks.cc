@@ -12,7 +12,7 @@ Task<Result<VerifyBlocks::Reply>> Service::handle(VerifyBlocks request, Call& ca
     VerifyBlocks::Reply reply;
     reply.last = request.after;
     while (!reply.end && !stopping_ && ring_.now().value < until) {
-        CO_TRY(const auto part, co_await disk->store->list(reply.last, kListed));
+        CO_TRY(const auto part, co_await disk->store->index().list(reply.last, kListed));
         reply.end = part.size() < kListed;
         for (const BlockInfo& block : part) {
             if (stopping_ || ring_.now().value >= until) {
@@ -21,7 +21,7 @@ Task<Result<VerifyBlocks::Reply>> Service::handle(VerifyBlocks request, Call& ca
             }
             reply.last = block.id;
             co_await disk->background.turn();
-            const auto good = co_await disk->store->verify(block.id);
+            const auto good = co_await disk->store->reader().verify(block.id);
             disk->background.done();
             if (good.code() == Code::NotFound) continue; // it was erased meanwhile
             CO_TRY_OK(good);

@@ -73,12 +73,26 @@ Result<DiskFormat> parse(const std::string& dir, const std::string& text) {
     return f;
 }
 
-Result<std::string> readFile(int fd, const std::string& path) {
+Result<std::string> readFile(const std::string& path) {
+    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return failed(path, errno);
     std::string text(4096, '\0');
     const ssize_t n = ::pread(fd, text.data(), text.size(), 0);
-    if (n < 0) return failed(path, errno);
-    text.resize(static_cast<std::size_t>(n));
-    return text;
+    const int error = errno;
+    ::close(fd);
+    if (n < 0) return failed(path, error);
+    return text.substr(0, static_cast<std::size_t>(n));
+}
+
+Result<DiskFormat> formatOf(const std::string& dir) {
+    const auto text = readFile(dir + "/FORMAT");
+    if (text.code() == Code::NotFound)
+        return Error(Code::NotFound, dir +
+                                         " is not a disk of a cluster, because it has no file FORMAT. Is the disk mounted? To "
+                                         "prepare a new one: skua-blocks format " +
+                                         dir);
+    TRY_OK(text);
+    return parse(dir, *text);
 }
 
 std::string holderOf(int fd) {
@@ -120,12 +134,8 @@ Result<> Disk::format(const std::string& dir, ClusterId cluster, u64 capacity) {
     std::error_code error;
     const std::string path = dir + "/FORMAT";
     if (std::filesystem::exists(path, error)) {
-        const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-        if (fd < 0) return failed(path, errno);
-        const auto text = readFile(fd, path);
-        ::close(fd);
-        TRY_OK(text);
-        auto values = valuesOf(*text);
+        TRY(const std::string text, readFile(path));
+        auto values = valuesOf(text);
         return Error(Code::Exists, dir + " has been formatted already: kind " + values["kind"] + ", cluster " +
                                        values["cluster"] + ", service " + values["service"]);
     }
@@ -156,23 +166,6 @@ Result<> Disk::format(const std::string& dir, ClusterId cluster, u64 capacity) {
     return written;
 }
 
-namespace {
-Result<DiskFormat> formatOf(const std::string& dir) {
-    const std::string path = dir + "/FORMAT";
-    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0 && errno == ENOENT)
-        return Error(Code::NotFound, dir +
-                                         " is not a disk of a cluster, because it has no file FORMAT. Is the disk mounted? To "
-                                         "prepare a new one: skua-blocks format " +
-                                         dir);
-    if (fd < 0) return failed(path, errno);
-    const auto text = readFile(fd, path);
-    ::close(fd);
-    TRY_OK(text);
-    return parse(dir, *text);
-}
-} // namespace
-
 Result<Disk> Disk::openAny(const std::string& dir) {
     TRY_OK(formatOf(dir)); // before the lock's file is made: what is not ours stays as it is
     TRY(const int lock, lockFolder(dir));
@@ -200,30 +193,9 @@ void Disk::unlock() {
     if (lock_ >= 0) ::close(std::exchange(lock_, -1));
 }
 
-Result<> Disk::setIdentity(BlockServiceId service, Incarnation incarnation) {
-    if (format_.service == service && format_.incarnation == incarnation) return Ok{};
-    DiskFormat f = format_;
-    f.service = service;
-    f.incarnation = incarnation;
-    return change(f);
-}
-
-Result<> Disk::raiseFormat(u32 level) {
-    if (level <= format_.version) return Ok{};
-    DiskFormat f = format_;
-    f.version = level;
-    return change(f);
-}
-
 Result<> Disk::write(const DiskFormat& f) const {
     TRY_OK(folderFormat(dir_, std::to_string(f.version))); // this release must be able to open the disk again
     return durable::writeFile(dir_ + "/FORMAT", textOf(f));
-}
-
-Result<> Disk::change(const DiskFormat& f) {
-    TRY_OK(write(f));
-    adopt(f);
-    return Ok{};
 }
 
 } // namespace skua::blocks

@@ -49,10 +49,6 @@ public:
 
     const std::string& dir() const { return dir_; }
     const DiskFormat& info() const { return format_; }
-    // What the registry said; durable when it returns.
-    Result<> setIdentity(BlockServiceId service, Incarnation incarnation);
-    // From now on only releases that know this level open the disk; durable when it returns. It never falls.
-    Result<> raiseFormat(u32 level);
     // A change in two steps. write() makes it durable; it may run on another thread while info() is used. adopt() does not block.
     Result<> write(const DiskFormat& format) const;
     void adopt(const DiskFormat& format) { format_ = format; }
@@ -60,7 +56,6 @@ public:
     void unlock();
 
 private:
-    Result<> change(const DiskFormat& format);
     Disk(std::string dir, DiskFormat format, int lock) : dir_(std::move(dir)), format_(format), lock_(lock) {}
     std::string dir_;
     DiskFormat format_;

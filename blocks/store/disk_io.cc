@@ -56,42 +56,40 @@ void DiskIo::serve(std::promise<Result<>> started) {
     released.wait();
 }
 
-Task<Result<int>> DiskIo::read(int fd, void* into, std::size_t size, u64 at) {
-    return submit({Order::Call::kRead, fd, into, size, at});
-}
-
-Task<Result<int>> DiskIo::write(int fd, const void* from, std::size_t size, u64 at) {
-    return submit({Order::Call::kWrite, fd, const_cast<void*>(from), size, at});
-}
-
-Task<Result<int>> DiskIo::sync(int fd) { return submit({Order::Call::kSync, fd, nullptr, 0, 0}); }
-
-Operation DiskIo::operationOf(Ring& ring, const Order& order) {
-    if (order.call == Order::Call::kRead) return ring.read(order.fd, order.bytes, order.size, order.at);
-    if (order.call == Order::Call::kWrite) return ring.write(order.fd, order.bytes, order.size, order.at);
-    return ring.sync(order.fd);
-}
-
-Task<Result<int>> DiskIo::submit(Order order) {
-    const UnderWay counted(*this, order.call == Order::Call::kRead ? Access::kRead : Access::kWrite);
+template <class Begin>
+Task<Result<int>> DiskIo::submit(Access access, Begin begin) {
+    const UnderWay counted(*this, access);
     if (!own_) {
-        Operation operation = operationOf(ring_, order);
+        Operation operation = begin(ring_);
         co_return co_await operation;
     }
     Result<int> result = 0;
     Event done;
-    own_->post([&] { own_->spawn(relay(order, result, done)); });
+    own_->post([&] { own_->spawn(relay(begin, result, done)); });
     auto answered = done.wait();
     (void)co_await answered;
     co_return result;
 }
 
 // Runs on the disk's ring.
-Task<> DiskIo::relay(Order order, Result<int>& result, Event& done) {
-    Operation operation = operationOf(*own_, order);
+template <class Begin>
+Task<> DiskIo::relay(Begin begin, Result<int>& result, Event& done) {
+    Operation operation = begin(*own_);
     result = co_await operation;
     ring_.post([&done] { done.set(); });
     co_return Ok{};
+}
+
+Task<Result<int>> DiskIo::read(int fd, void* into, std::size_t size, u64 at) {
+    return submit(Access::kRead, [=](Ring& ring) { return ring.read(fd, into, size, at); });
+}
+
+Task<Result<int>> DiskIo::write(int fd, const void* from, std::size_t size, u64 at) {
+    return submit(Access::kWrite, [=](Ring& ring) { return ring.write(fd, from, size, at); });
+}
+
+Task<Result<int>> DiskIo::sync(int fd) {
+    return submit(Access::kWrite, [=](Ring& ring) { return ring.sync(fd); });
 }
 
 Task<Result<>> DiskIo::run(Access access, std::function<Result<>()> call) {

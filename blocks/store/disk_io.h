@@ -49,17 +49,12 @@ public:
     u64 waitedNs(Access access) const;
 
 private:
-    struct Order {
-        enum class Call : u8 { kRead, kWrite, kSync } call = Call::kSync;
-        int fd = -1;
-        void* bytes = nullptr;
-        std::size_t size = 0;
-        u64 at = 0;
-    };
     class UnderWay;
-    static Operation operationOf(Ring& ring, const Order& order);
-    Task<Result<int>> submit(Order order);
-    Task<> relay(Order order, Result<int>& result, Event& done);
+    // `begin` starts the Operation on the ring that it is given.
+    template <class Begin>
+    Task<Result<int>> submit(Access access, Begin begin);
+    template <class Begin>
+    Task<> relay(Begin begin, Result<int>& result, Event& done);
     void serve(std::promise<Result<>> started);
 
     Ring& ring_;

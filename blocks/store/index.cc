@@ -41,6 +41,8 @@ rocksdb::ColumnFamilyOptions tableOptions(bool small) {
     return o;
 }
 
+Error damagedRow(const std::string& of) { return {Code::Corrupt, "index: a row of " + of + " does not read"}; }
+
 std::atomic<int> indexes_of_process;
 
 } // namespace
@@ -150,28 +152,25 @@ Result<> Index::scan(char table, const std::string& from,
 }
 
 Result<> Index::load(const Loader& loader) {
-    const auto damaged = [](const char* what) {
-        return Error(Code::Corrupt, std::string("index: a row of ") + what + " does not read");
-    };
     TRY_OK(scan(kSegmentTable, std::string(1, kSegmentTable), [&](std::string_view key, std::string_view value) -> Result<bool> {
         u32 segment = 0;
         SegmentRow row;
-        if (!wire::decodeKey(key.substr(1), segment) || !wire::decodeRow(value, row)) return damaged("a segment");
+        if (!wire::decodeKey(key.substr(1), segment) || !wire::decodeRow(value, row)) return damagedRow("a segment");
         TRY_OK(loader.segment(segment, row));
         return true;
     }));
     TRY_OK(scan(kBlockTable, std::string(1, kBlockTable), [&](std::string_view key, std::string_view value) -> Result<bool> {
         BlockId id;
         BlockRow row;
-        if (!wire::decodeKey(key.substr(1), id) || !wire::decodeRow(value, row)) return damaged("a block");
+        if (!wire::decodeKey(key.substr(1), id) || !wire::decodeRow(value, row)) return damagedRow("a block");
         TRY_OK(loader.block(id, row));
         return true;
     }));
     return scan(kUnsettledTable, std::string(1, kUnsettledTable),
                 [&](std::string_view key, std::string_view value) -> Result<bool> {
                     BlockId id;
-                    if (!wire::decodeKey(key.substr(1), id)) return damaged("an unsettled block");
-                    TRY_OK(loader.unsettled(id, value.empty() ? 0 : static_cast<u8>(value[0])));
+                    if (!wire::decodeKey(key.substr(1), id)) return damagedRow("an unsettled block");
+                    loader.unsettled(id, value.empty() ? 0 : static_cast<u8>(value[0]));
                     return true;
                 });
 }
@@ -216,14 +215,10 @@ Result<std::vector<BlockInfo>> Index::list(const BlockId& after, u32 limit) {
     std::string from = blockKey(kBlockTable, after);
     if (after != BlockId{}) from.push_back('\0'); // the first key behind it
     TRY_OK(scan(kBlockTable, from, [&](std::string_view key, std::string_view value) -> Result<bool> {
-        BlockInfo info;
+        BlockId id;
         BlockRow row;
-        if (!wire::decodeKey(key.substr(1), info.id) || !wire::decodeRow(value, row))
-            return Error(Code::Corrupt, "index: a row of a block does not read");
-        info.length = row.length;
-        info.sum = row.sum;
-        info.bad = row.bad;
-        out.push_back(info);
+        if (!wire::decodeKey(key.substr(1), id) || !wire::decodeRow(value, row)) return damagedRow("a block");
+        out.push_back({.id = id, .length = row.length, .sum = row.sum, .bad = row.bad});
         return out.size() < limit;
     }));
     return out;

@@ -56,7 +56,7 @@ public:
     struct Loader {
         std::function<Result<>(u32 segment, const SegmentRow&)> segment;
         std::function<Result<>(const BlockId&, const BlockRow&)> block;
-        std::function<Result<>(const BlockId&, u8 steps)> unsettled;
+        std::function<void(const BlockId&, u8 steps)> unsettled;
     };
     // All rows; segments first.
     Result<> load(const Loader& loader);

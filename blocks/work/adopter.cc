@@ -25,8 +25,8 @@ Task<std::vector<BlockServiceId>> silentDisks(net::GroupCaller& caller) {
 
 } // namespace
 
-void Adopter::begin(const Store& store, Monotonic now) {
-    waiting_ = store.unsettled();
+void Adopter::begin(Store& store, Monotonic now) {
+    waiting_ = store.unsettled().all();
     std::ranges::sort(waiting_); // so that a shard reads the spans of a content once
     begun_ = next_ = now;
 }
@@ -47,7 +47,7 @@ Task<> Adopter::offer(Clock& clock, net::GroupCaller& caller, Store& store, Bloc
             const auto some = std::span(blocks).subspan(from, std::min<std::size_t>(blocks.size() - from, shard::kMostOffered));
             request.blocks.clear();
             for (const BlockId& id : some)
-                if (const Store::Entry* entry = store.find(id); entry && !entry->bad)
+                if (const BlockRow* entry = store.catalog().find(id); entry && !entry->bad)
                     request.blocks.push_back({id, entry->length, entry->sum});
             if (request.blocks.empty()) continue;
             Result<std::vector<BlockId>> again = Error(Code::Unavailable);
@@ -78,7 +78,7 @@ Task<Result<std::vector<BlockId>>> Adopter::offerSome(net::GroupCaller& caller, 
     CO_TRY(auto reply, co_await caller.query(shard, std::move(offer)));
     // The shard's answer shows that they are not garbage now, but they may have been erased as garbage just before.
     for (const shard::Adoption& one : reply.wanted)
-        if (store.find(one.block.id)) adopt.adoptions.push_back(one);
+        if (store.catalog().find(one.block.id)) adopt.adoptions.push_back(one);
     if (adopt.adoptions.empty()) co_return std::move(reply.later);
     CO_TRY(const auto done, co_await caller.mutate(shard, adopt));
     if (!done.adopted.empty())

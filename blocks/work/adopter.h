@@ -1,8 +1,8 @@
 // Adopter: offers the blocks of one disk that no shard has confirmed yet, so that shards that have lost their recent past can
 // take back blocks that have moved since (shard/repair/adoption.h).
 //
-// After a restore that means all blocks of the disk (Store::unsettleAll), and otherwise the few that were written just before the
-// server started. Blocks that a shard may still want are offered again, less and less often.
+// After a restore that means all blocks of the disk (Unsettled::unsettleAll), and otherwise the few that were written just before
+// the server started. Blocks that a shard may still want are offered again, less and less often.
 //
 // The task that sweeps the disk calls offer(), so the sweep never erases a block while it is being adopted.
 #pragma once
@@ -18,7 +18,7 @@ namespace skua::blocks {
 class Adopter {
 public:
     // The disk has registered, perhaps with a restored cluster.
-    void begin(const Store& store, Monotonic now);
+    void begin(Store& store, Monotonic now);
     // Nanoseconds until offer() has work.
     u64 untilDue(Monotonic now) const { return waiting_.empty() ? ~u64{0} : next_.value - std::min(next_, now).value; }
     // A shard may still want the block, so the sweep must not erase it. Disks report all that they miss within a scrub period.

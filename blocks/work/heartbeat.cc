@@ -66,7 +66,7 @@ Task<> HeartbeatWorker::registerDisks() {
 
 // Lets the next message to the registry say what the disks are writing now, unless they are slow.
 Task<> HeartbeatWorker::awaitFormats() {
-    const auto writes = [](const auto& disk) { return disk->changing && !disk->store->stalls(Access::kWrite); };
+    const auto writes = [](const auto& disk) { return disk->changing && !disk->store->health().stalls(Access::kWrite); };
     const u64 until = ring_.now().value + kFormatWaitNs;
     for (u64 now = ring_.now().value; now < until && std::ranges::any_of(service_.disks(), writes); now = ring_.now().value) {
         auto one = formatWritten_.wait(ring_, until - now);
@@ -77,7 +77,7 @@ Task<> HeartbeatWorker::awaitFormats() {
 
 Task<> HeartbeatWorker::unsettle(Served& disk, Incarnation incarnation) {
     disk.unsettling = true;
-    const auto done = co_await disk.store->unsettleAll();
+    const auto done = co_await disk.store->unsettled().unsettleAll();
     disk.unsettling = false;
     if (done) disk.unsettled = incarnation;
     else log::warn("blocks not asked about again dir={} error=\"{}\"", disk.disk.dir(), done.error().message());
@@ -92,7 +92,7 @@ Task<> HeartbeatWorker::registerDisk(Served& disk) {
     // The disk has moved, or the registry has lost what it gave. Then the shards may have been restored from a backup, too: they
     // do not know files whose blocks they had confirmed, and name blocks that were erased since. Done again if it is interrupted.
     const bool anew = told && info.service.value != 0 && told->incarnation != info.incarnation;
-    if (anew && !disk.store->lostRows() && disk.unsettled != told->incarnation) { // heartbeats go on meanwhile
+    if (anew && !disk.store->index().lostRows() && disk.unsettled != told->incarnation) { // heartbeats go on meanwhile
         if (!disk.unsettling) ring_.spawn(unsettle(disk, told->incarnation));
         co_return Ok{};
     }
@@ -149,8 +149,8 @@ Task<Result<>> HeartbeatWorker::heartbeat() {
         const DiskInfo info = service_.infoOf(*disk);
         registry::DiskHint hint;
         hint.id = info.service;
-        const Store& store = *disk->store;
-        hint.up = store.present() && !store.stalls(Access::kWrite);
+        Store& store = *disk->store;
+        hint.up = store.health().present() && !store.health().stalls(Access::kWrite);
         // Shards purge past versions for full disks, so a full disk must not look like one that refuses blocks.
         hint.free = disk->takesBlocks() ? std::max<u64>(info.free, 1) : 0;
         hint.used = info.used;

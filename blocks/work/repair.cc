@@ -43,7 +43,7 @@ std::vector<shard::RepairTaker> RepairWorker::takers() const {
     const u64 now = ring_.now().value;
     for (const Repairing& r : repairing_) {
         const Served& d = r.served;
-        if (!usable(d) || !d.takesBlocks() || d.store->freeBytes() < kLeastRoom || now < r.next.value) continue;
+        if (!usable(d) || !d.takesBlocks() || d.store->space().freeBytes() < kLeastRoom || now < r.next.value) continue;
         const u32 most = d.background.clientsAreHere() ? 1 : kTogether;
         if (r.running < most) able.push_back({d.disk.info().service, most - r.running});
     }

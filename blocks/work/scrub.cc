@@ -30,7 +30,7 @@ Task<> ScrubWorker::scrub() {
             read_at = std::max(read_at, ring_.now().value - std::min(ring_.now().value, kCatchUp)) + pace;
             co_await scrubNext();
         }
-        if (ring_.now().value >= save_at && !(saved == state_) && disk_.store->present()) {
+        if (ring_.now().value >= save_at && !(saved == state_) && disk_.store->health().present()) {
             save_at = ring_.now().value + options_.save_scrub_ns;
             saved = state_;
             auto job = disk_.store->io().run(Access::kWrite, [&] { return saveScrubState(disk_.disk.dir(), saved); });
@@ -51,13 +51,13 @@ u64 ScrubWorker::paceOf() const {
 }
 
 Task<> ScrubWorker::scrubNext() {
-    const auto part = co_await disk_.store->list(state_.read, 1);
+    const auto part = co_await disk_.store->index().list(state_.read, 1);
     if (!part) co_return Ok{};
     state_.read = part->empty() ? BlockId{} : part->front().id;
     if (part->empty()) co_return Ok{};
     const BlockId id = part->front().id;
     co_await disk_.background.turn();
-    const auto good = co_await disk_.store->verify(id);
+    const auto good = co_await disk_.store->reader().verify(id);
     disk_.background.done();
     if (!good || *good || !usable(disk_)) co_return Ok{};
     std::vector<BlockId> one{id};
@@ -67,10 +67,10 @@ Task<> ScrubWorker::scrubNext() {
 
 // The shards hear of all blocks that are marked bad, thousands at a time: these are repaired at once.
 Task<> ScrubWorker::reportMarked() {
-    std::erase_if(marked_, [&](const auto& one) { return !disk_.store->bad().contains(one.first); });
+    std::erase_if(marked_, [&](const auto& one) { return !disk_.store->catalog().bad().contains(one.first); });
     if (!usable(disk_) || map_.shards == 0) co_return Ok{};
     Batches by_shard;
-    for (const BlockId& id : disk_.store->bad())
+    for (const BlockId& id : disk_.store->catalog().bad())
         if (!marked_[id].told) addTo(by_shard, id, kMaxIdsPerMessage);
     for (const auto& [shard, batches] : by_shard)
         for (const auto& some : batches) {
@@ -89,7 +89,7 @@ Task<> ScrubWorker::recheck() {
     const auto due = std::ranges::find_if(marked_, [&](const auto& one) { return one.second.at <= now; });
     if (due == marked_.end()) co_return Ok{};
     const BlockId id = due->first;
-    (void)co_await disk_.store->verify(id);
+    (void)co_await disk_.store->reader().verify(id);
     Again& again = marked_[id];
     again.wait_ns = std::clamp(2 * again.wait_ns, options_.recheck_ns, kDay);
     again.at = Monotonic{ring_.now().value + again.wait_ns};
@@ -122,7 +122,7 @@ Task<> ScrubWorker::lookForMissing() {
         if (missing != missing_) {
             // Others are probably missing, too. And an old copy has blocks that no file needs any more.
             co_await reportMissing();
-            if (!disk_.store->lostRows()) (void)co_await disk_.store->unsettleAll();
+            if (!disk_.store->index().lostRows()) (void)co_await disk_.store->unsettled().unsettleAll();
             disk_.adopter.begin(*disk_.store, ring_.now());
         }
         const u64 pause = std::min(kMinute, kContentsTogether * paceOf());
@@ -173,7 +173,7 @@ Task<Result<>> ScrubWorker::reportMissingOf(ContentId content) {
             if (span.repeats) continue;
             for (const BlockRef& block : span.blocks) {
                 if (block.service != service || block.bad) continue;
-                const Store::Entry* entry = disk_.store->find(block.id);
+                const BlockRow* entry = disk_.store->catalog().find(block.id);
                 if (!entry || entry->bad) missing.push_back(block.id);
             }
         }

@@ -12,8 +12,7 @@ namespace skua::blocks {
 
 class ScrubWorker : Worker {
 public:
-    // `missing` counts the blocks that were found to be missing. The workers of all disks share it.
-    ScrubWorker(const Context& context, Served& disk, u64& missing) : Worker(context), disk_(disk), missing_(missing) {}
+    ScrubWorker(const Context& context, Served& disk) : Worker(context), disk_(disk) {}
     // Loads the saved progress, and scrubs until the process stops.
     Task<> beginScrub();
     // Reports all blocks that the disk misses, without pauses. It works with or without beginScrub().
@@ -37,7 +36,7 @@ private:
 
     static constexpr u64 kCatchUp = 10 * kSecond;
     Served& disk_;
-    u64& missing_;
+    u64 missing_ = 0; // blocks that this disk was found to miss
     ScrubState state_;
     std::map<BlockId, Again> marked_;
 };

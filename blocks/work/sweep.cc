@@ -21,7 +21,7 @@ Task<> SweepWorker::sweep() {
         }
         if (!mayErase(disk_)) continue;
         Batches by_shard;
-        const std::vector<BlockId> due = disk_.store->toAsk(first, again, 16 * kFatesTogether);
+        const std::vector<BlockId> due = disk_.store->unsettled().toAsk(first, again, 16 * kFatesTogether);
         more = due.size() == 16 * kFatesTogether;
         for (const BlockId& id : due) addTo(by_shard, id, kFatesTogether);
         for (auto& [shard, batches] : by_shard) {
@@ -42,9 +42,9 @@ Task<> SweepWorker::ask(ShardId shard, std::vector<BlockId> blocks) {
         if (reply->fates[i] == shard::FateOf::kReferenced) referenced.push_back(blocks[i]);
         if (reply->fates[i] == shard::FateOf::kDead) dead.push_back(blocks[i]);
     }
-    (void)co_await disk_.store->settle(std::move(referenced));
+    (void)co_await disk_.store->unsettled().settle(std::move(referenced));
     std::erase_if(dead, [&](const BlockId& id) { return disk_.adopter.holds(id, ring_.now()); });
-    auto over = co_await disk_.store->unclaimed(std::move(dead), options_.unclaimed_ns);
+    auto over = co_await disk_.store->unsettled().unclaimed(std::move(dead), options_.unclaimed_ns);
     if (!over || over->empty()) co_return Ok{};
     log::info("swept service={} shard={} blocks={}", disk_.disk.info().service.value, shard.value, over->size());
     (void)co_await disk_.store->erase(std::move(*over));

@@ -51,7 +51,7 @@ protected:
 
     // The disk has a number, and belongs to this process.
     static bool usable(const Served& d) { return d.disk.info().service.value != 0 && !d.fenced && d.refused.empty(); }
-    static bool mayErase(const Served& d) { return usable(d) && !d.store->lostRows(); }
+    static bool mayErase(const Served& d) { return usable(d) && !d.store->index().lostRows(); }
     // The same request may succeed soon.
     static bool passing(Code code) { return code == Code::Unavailable || code == Code::OutcomeUnknown || code == Code::Busy; }
     // Blocks by the shard that owns them, in the order in which they were added. A batch has at most `most` blocks.

@@ -22,13 +22,13 @@ void Workers::stop() {
 void Workers::tendNewDisks() {
     for (std::size_t i = scrubs_.size(); i < context_.service.disks().size(); i++) {
         Served& disk = *context_.service.disks()[i];
-        ScrubWorker& scrub = scrubs_.emplace_back(context_, disk, missing_);
+        ScrubWorker& scrub = scrubs_.emplace_back(context_, disk);
         repair_.add(disk);
         rebalance_.add(disk);
         context_.ring.spawn(garbage_.emplace_back(context_, disk).collectGarbage());
         context_.ring.spawn(sweeps_.emplace_back(context_, disk).sweep());
         if (options_.scrub_ns) context_.ring.spawn(scrub.beginScrub());
-        if (!disk.store->damage().empty()) context_.ring.spawn(scrub.reportMissing());
+        if (!disk.store->health().damage().empty()) context_.ring.spawn(scrub.reportMissing());
     }
     heartbeat_.announceSoon(); // the disk may have an older format
 }

@@ -33,7 +33,6 @@ private:
     std::deque<GarbageWorker> garbage_; // by disk
     std::deque<SweepWorker> sweeps_;    // by disk
     std::deque<ScrubWorker> scrubs_;    // by disk
-    u64 missing_ = 0;                   // blocks that the scrubs of all disks found to be missing
     RepairWorker repair_{context_};
     RebalanceWorker rebalance_{context_, repair_};
     HeartbeatWorker heartbeat_{context_, repair_, scrubs_};

@@ -116,8 +116,8 @@ public:
             // The next try stores all of it anew, under another id.
             client_.services.background().spawn(client_.giveUp(std::exchange(id_, NewId())));
             if (std::exchange(edit_.known, std::nullopt)) continue;
-            Sleep nap(client_.clock, kMillisecond * (1 + client_.services.random().below(10 * static_cast<u64>(attempt) + 10)));
-            co_await nap;
+            co_await sleepFor(client_.clock,
+                              kMillisecond * (1 + client_.services.random().below(10 * static_cast<u64>(attempt) + 10)));
         }
     }
 

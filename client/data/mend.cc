@@ -52,8 +52,7 @@ Task<Result<shard::SpanWithProofs>> writtenAnew(Client& client, NewId id, Conten
         CO_TRY(auto some, co_await reader.pieces(span.offset + writer.filled(), step));
         for (const Buffer& b : some) CHECK(writer.fill(b.span()) == b.size());
     }
-    auto made = co_await writer.finish();
-    co_return made;
+    co_return co_await writer.finish();
 }
 
 Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId content,
@@ -63,10 +62,7 @@ Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId co
     if (!id.from) co_return Error(Code::Expired, "the reservation of these blocks is gone");
     std::vector<std::size_t> which;
     for (int look = 0; which.empty() && look < kLooks; look++) {
-        if (look > 0) {
-            Sleep nap(client.clock, kLookAgain);
-            co_await nap;
-        }
+        if (look > 0) co_await sleepFor(client.clock, kLookAgain);
         (void)co_await client.cluster.refresh();
         for (std::size_t i = 0; i < spans.size(); i++)
             if (outdated(client, spans[i])) which.push_back(i);

@@ -15,20 +15,6 @@ constexpr u64 kReadStep = 8u << 20;     // read() holds so much at a time
 constexpr u64 kAheadAtOnce = 16u << 20; // of one large read, under way together
 constexpr u64 kRetryMin = 50 * kMillisecond, kRetryMax = 1 * kSecond;
 
-// Nobody need wait: too many of its services are away for good, as far as can be told.
-bool tooFewLeft(Client& client, const SpanRecord& span) {
-    u32 left = 0;
-    for (const BlockRef& b : span.blocks) left += b.service.value != 0 && !client.services.away(b.service);
-    return left < span.geometry.data;
-}
-
-// So many of its services are lost that no patience brings the bytes back.
-bool tooManyLost(Client& client, const SpanRecord& span) {
-    u32 left = 0;
-    for (const BlockRef& b : span.blocks) left += b.service.value != 0 && !client.services.lost(b.service);
-    return left < span.geometry.data;
-}
-
 std::string missingOf(Client& client, const SpanRecord& span) {
     std::string missing;
     for (const BlockRef& b : span.blocks)
@@ -54,13 +40,9 @@ Error tooFew(Client& client, const SpanRecord& span, const Error& cause) {
     return Error(Code::Io, needed + why + (missing.empty() ? "" : "; missing: " + missing) + "; `skua status` says what to do");
 }
 
-const Buffer& zeros() {
-    static const Buffer all = [] {
-        Buffer b = Buffer::allocate(256u << 10);
-        std::memset(b.data(), 0, b.size());
-        return b;
-    }();
-    return all;
+void appendZeros(std::vector<Buffer>& out, u64 length) {
+    static const Buffer zeros = Buffer::copyOf(std::string(256u << 10, '\0'));
+    for (u64 at = 0; at < length; at += zeros.size()) out.push_back(zeros.slice(0, std::min<u64>(length - at, zeros.size())));
 }
 
 // `bytes` begin at `offset` of the file. They are shared, so patches go into a copy.
@@ -93,7 +75,7 @@ struct FileReader::Chunk {
     SpanRecord span;
     u64 begin = 0, end = 0; // of the file
     std::vector<Part> parts;
-    bool ready = false, started = false;
+    bool started = false;
     Error error;
     u64 missing = 0;
     u64 budget = 0;
@@ -113,6 +95,16 @@ struct FileReader::Chunk {
                 at += n;
                 left -= n;
             }
+    }
+    Task<> read(Part& part) {
+        auto got = co_await readRow(client, part.row);
+        if (got) {
+            part.cells = std::move(got->cells);
+            missing |= got->missing;
+        } else if (error.code == Code::Ok) {
+            error = got.error();
+        }
+        co_return Ok{};
     }
     // The rows that have these bytes.
     void plan(const ReadKey& key, Monotonic until) {
@@ -190,23 +182,10 @@ Task<Result<Run>> FileReader::runAt(u64 offset) {
     co_return run;
 }
 
-Task<> FileReader::runChunk(Client& client, std::shared_ptr<Chunk> chunk) {
-    struct One {
-        static Task<> read(Client& client, Chunk& chunk, std::size_t index) {
-            auto got = co_await readRow(client, chunk.parts[index].row);
-            if (got) {
-                chunk.parts[index].cells = std::move(got->cells);
-                chunk.missing |= got->missing;
-            } else if (chunk.error.code == Code::Ok) {
-                chunk.error = got.error();
-            }
-            co_return Ok{};
-        }
-    };
+Task<> FileReader::runChunk(std::shared_ptr<Chunk> chunk) {
     TaskGroup rows;
-    for (std::size_t i = 0; i < chunk->parts.size(); i++) rows.spawn(One::read(client, *chunk, i));
+    for (Chunk::Part& part : chunk->parts) rows.spawn(chunk->read(part));
     (void)co_await rows.all();
-    chunk->ready = true;
     chunk->done.set();
     co_return Ok{};
 }
@@ -214,7 +193,7 @@ Task<> FileReader::runChunk(Client& client, std::shared_ptr<Chunk> chunk) {
 void FileReader::startChunk(std::shared_ptr<Chunk> chunk, Monotonic until) {
     chunk->started = true;
     chunk->plan(key_, until);
-    client_.services.background().spawn(runChunk(client_, chunk));
+    client_.services.background().spawn(runChunk(chunk));
 }
 
 // A chunk of a span that a fold has replaced lacks the folded patches.
@@ -282,11 +261,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
         const std::vector<Patch> patches = layout_.patchesIn(offset, offset + n);
         const bool hidden = patches.size() == 1 && patches[0].bytes.value.size() == n;
         if (span->geometry.hole() || hidden) {
-            for (u64 left = std::min<u64>(n, kReadStep); left > 0;) {
-                const u64 part = std::min<u64>(left, zeros().size());
-                out.push_back(zeros().slice(0, part));
-                left -= part;
-            }
+            appendZeros(out, std::min(n, kReadStep));
             layOver(patches, offset, out);
             co_return out;
         }
@@ -305,10 +280,8 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
             startChunk(chunk, until);
         }
         readAhead(chunk->end, ahead_to);
-        if (!chunk->ready) {
-            auto waiting = chunk->done.wait();
-            (void)co_await waiting;
-        }
+        auto waiting = chunk->done.wait();
+        (void)co_await waiting;
         if (chunk->missing != 0) {
             // Blocks that were not where the span says: it may have moved. Those that have not are bad.
             const SpanRecord before = chunk->span;
@@ -330,7 +303,8 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
         const SpanRecord before = chunk->span;
         chunk.reset();
         const bool passing = error.code == Code::Unavailable || error.code == Code::OutcomeUnknown || error.code == Code::Busy;
-        const bool hopeless = hard ? tooManyLost(client_, before) : client_.clock.now() >= until || tooFewLeft(client_, before);
+        const bool hopeless = hard ? tooFewLeft(client_, before, &Services::lost)
+                                   : client_.clock.now() >= until || tooFewLeft(client_, before, &Services::away);
         // A try that the time limit has cut short says less than the one before it.
         if (cause.code == Code::Ok || client_.clock.now() < until) cause = error;
         if (passing && hopeless) co_return tooFew(client_, before, cause);
@@ -343,8 +317,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
             if (error.code == Code::NotFound) co_return Error(Code::Corrupt, error.detail);
             co_return error;
         }
-        Sleep nap(client_.clock, pause);
-        co_await nap;
+        co_await sleepFor(client_.clock, pause);
         pause = std::min(pause * 2, kRetryMax);
         (void)co_await client_.cluster.refresh();
         // What is not committed yet (generation 0) has no other spans than it was given.
@@ -364,11 +337,7 @@ Task<Result<std::vector<Buffer>>> FileReader::pieces(u64 offset, u64 length, con
     if (inline_) {
         const u64 have = inlineBuffer_.size();
         if (offset < have) out.push_back(inlineBuffer_.slice(offset, std::min(length, have - offset)));
-        for (u64 left = offset + length > have ? offset + length - std::max(offset, have) : 0; left > 0;) {
-            const u64 part = std::min<u64>(left, zeros().size());
-            out.push_back(zeros().slice(0, part));
-            left -= part;
-        }
+        if (offset + length > have) appendZeros(out, offset + length - std::max(offset, have));
         co_return out;
     }
     const u64 end = offset + length;

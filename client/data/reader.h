@@ -62,7 +62,7 @@ private:
     std::shared_ptr<Chunk> knownChunk(const SpanRecord& span, u64 offset) const;
     std::shared_ptr<Chunk> chunkAt(const SpanRecord& span, u64 offset);
     void startChunk(std::shared_ptr<Chunk> chunk, Monotonic until);
-    static Task<> runChunk(Client& client, std::shared_ptr<Chunk> chunk);
+    static Task<> runChunk(std::shared_ptr<Chunk> chunk);
     void readAhead(u64 from, u64 to);
     void forget(u64 before);
 

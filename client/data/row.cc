@@ -145,16 +145,18 @@ Result<> decodeRow(RowJob& job, u32 data, u32 parity) {
 
 } // namespace
 
+bool tooFewLeft(Client& client, const SpanRecord& span, bool (Services::*gone)(BlockServiceId)) {
+    const auto left = [&](const BlockRef& b) { return b.service.value != 0 && !(client.services.*gone)(b.service); };
+    return std::ranges::count_if(span.blocks, left) < span.geometry.data;
+}
+
 Task<Result<RowCells>> readRow(Client& client, Row row) {
     const u32 data = row.span.geometry.data, parity = row.span.geometry.parity;
     auto job = std::make_shared<RowJob>(client, std::move(row));
     if (job->blocks() != data + parity || job->blocks() > 64)
         co_return Error(Code::Corrupt, "a span whose blocks do not fit its scheme");
     // Those that were waited for in vain are not asked again by everybody: they are being probed.
-    u32 worth_asking = 0;
-    for (const BlockRef& b : job->row.span.blocks) worth_asking += b.service.value != 0 && !client.services.away(b.service);
-    if (worth_asking < data) co_return Error(Code::Unavailable, "too few block servers respond");
-    bool more = true;
+    if (tooFewLeft(client, job->row.span, &Services::away)) co_return Error(Code::Unavailable, "too few block servers respond");
     for (;;) {
         const u64 lost = job->row.want & ~job->good;
         if (lost == 0) break;
@@ -165,7 +167,7 @@ Task<Result<RowCells>> readRow(Client& client, Row row) {
         }
         const Sources sources = sourcesOf(*job);
         const u64 before = job->good | job->bad;
-        more = askForMore(job, data, sources);
+        const bool more = askForMore(job, data, sources);
         if ((job->good | job->bad) != before) continue; // some were answered at once
         const u64 running = job->asked & ~job->good & ~job->bad;
         if (running == 0 && !more) {

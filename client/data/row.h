@@ -27,4 +27,7 @@ struct RowCells {
 // it again), Corrupt (too few good ones are left).
 Task<Result<RowCells>> readRow(Client& client, Row row);
 
+// The span cannot be read without services that are `gone`: Services::away or Services::lost.
+bool tooFewLeft(Client& client, const SpanRecord& span, bool (Services::*gone)(BlockServiceId));
+
 } // namespace skua::client

@@ -20,6 +20,7 @@ SpanJob::SpanJob(Client& c, NewId id_, ContentId content_, const Policy& policy_
     if (length_known != 0) choose(most);
 }
 
+// Fixes the geometry, and lays the bytes that have come so far.
 void SpanJob::choose(u32 length) {
     geometry = geometry::choose(policy, length);
     chosen = true;
@@ -29,27 +30,24 @@ void SpanJob::choose(u32 length) {
         b.bytes = client.blockBuffer(block_length);
         b.plain.resize(block_length / kPage);
     }
+    const std::string before = std::exchange(head, {});
+    filled = 0;
+    lay({reinterpret_cast<const u8*>(before.data()), before.size()});
+}
+
+void SpanJob::keepInHead(std::span<const u8> bytes) {
+    head.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
+    filled += static_cast<u32>(bytes.size());
 }
 
 std::size_t SpanJob::fill(std::span<const u8> bytes) {
     bytes = bytes.first(std::min<std::size_t>(bytes.size(), room()));
     if (bytes.empty()) return 0;
     const std::size_t taken = bytes.size();
-    if (!chosen) {
-        // Until more bytes than any smaller scheme takes are here, the scheme is open. Then it is a full span's.
-        const u32 total = filled + static_cast<u32>(taken);
-        if (!(geometry::choose(policy, total) == geometry::choose(policy, most))) {
-            head.append(reinterpret_cast<const char*>(bytes.data()), taken);
-            filled = total;
-            return taken;
-        }
-        choose(most);
-        const std::string before = std::move(head);
-        head.clear();
-        filled = 0;
-        lay({reinterpret_cast<const u8*>(before.data()), before.size()});
-    }
-    lay(bytes);
+    // Until more bytes than any smaller scheme takes are here, the scheme is open. Then it is a full span's.
+    if (!chosen && geometry::choose(policy, filled + static_cast<u32>(taken)) == geometry::choose(policy, most)) choose(most);
+    if (chosen) lay(bytes);
+    else keepInHead(bytes);
     return taken;
 }
 
@@ -63,16 +61,7 @@ void SpanJob::lay(std::span<const u8> bytes) {
         // The last stripe of a span is shorter than a full one: its bytes may lie past a block's end until
         // complete() has laid them anew.
         const u64 at = static_cast<u64>(s) * cell + in_cell;
-        if (at + n > blocks[0].bytes.size()) {
-            head.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-            filled += static_cast<u32>(bytes.size());
-            break;
-        }
-        if (!head.empty()) {
-            head.append(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-            filled += static_cast<u32>(bytes.size());
-            break;
-        }
+        if (at + n > blocks[0].bytes.size() || !head.empty()) return keepInHead(bytes);
         std::memcpy(to + at, bytes.data(), n);
         filled += static_cast<u32>(n);
         bytes = bytes.subspan(n);
@@ -152,13 +141,7 @@ void SpanJob::complete() {
         finished = !chosen;
         return;
     }
-    if (!chosen) {
-        choose(filled);
-        const std::string before = std::move(head);
-        head.clear();
-        filled = 0;
-        lay({reinterpret_cast<const u8*>(before.data()), before.size()});
-    }
+    if (!chosen) choose(filled);
     block_length = geometry::blockLength(geometry, filled);
     const u32 stripes = geometry::stripes(geometry, filled);
     if (sealed < stripes) {

@@ -74,6 +74,7 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
 
 private:
     void choose(u32 length);
+    void keepInHead(std::span<const u8> bytes);
     void lay(std::span<const u8> bytes);
     void seal(u32 block_offset, u32 cell);
     void encode(u32 block_offset, u32 cell);

@@ -33,10 +33,6 @@ Task<> sendPiece(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attemp
     co_return Ok{};
 }
 
-bool rightReceipt(const Receipt& r, const Attempt& a, u32 length, u64 sum) {
-    return r.service == a.service && r.id == a.id && r.length == length && r.sum == sum;
-}
-
 // OpenBlock, pieces as they become ready, FinishBlock.
 Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt) {
     Services& services = job->client.services;
@@ -45,8 +41,7 @@ Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::share
     open.incarnation = attempt->incarnation;
     open.id = attempt->id;
     open.most = job->block_length;
-    CO_TRY(auto opened, co_await services.ask(attempt->service, open, Buffer(), kCallLimit));
-    (void)opened;
+    CO_TRY_OK(co_await services.ask(attempt->service, open, Buffer(), kCallLimit));
     BlockJob& block = job->blocks[index];
     TaskGroup pieces;
     u32 sent = 0;
@@ -78,10 +73,7 @@ Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::share
     finish.id = attempt->id;
     finish.length = job->block_length;
     finish.sum = job->blockSum(index);
-    const u64 sum = finish.sum;
     CO_TRY(auto answer, co_await services.ask(attempt->service, finish, Buffer(), kCallLimit));
-    if (!rightReceipt(answer.reply.receipt, *attempt, job->block_length, sum))
-        co_return Error(Code::Corrupt, "a receipt for something else");
     co_return answer.reply.receipt;
 }
 
@@ -93,11 +85,8 @@ Task<Result<Receipt>> writeWhole(std::shared_ptr<SpanJob> job, u32 index, std::s
     write.id = attempt->id;
     write.sum = job->blockSum(index);
     write.sums = label(block, attempt->id, 0, job->block_length / kPage);
-    const u64 sum = write.sum;
     Buffer payload = block.bytes.slice(0, job->block_length);
     CO_TRY(auto answer, co_await job->client.services.ask(attempt->service, std::move(write), std::move(payload), kCallLimit));
-    if (!rightReceipt(answer.reply.receipt, *attempt, job->block_length, sum))
-        co_return Error(Code::Corrupt, "a receipt for something else");
     co_return answer.reply.receipt;
 }
 
@@ -113,6 +102,9 @@ Task<> runAttempt(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attem
     } else if (!job->abandoned) {
         receipt = co_await stream(job, index, attempt);
     }
+    if (receipt && (receipt->service != attempt->service || receipt->id != attempt->id || receipt->length != job->block_length ||
+                    receipt->sum != job->blockSum(index)))
+        receipt = Error(Code::Corrupt, "a receipt for something else");
     attempt->finished = true;
     if (receipt) {
         attempt->receipt = *receipt;
@@ -312,8 +304,7 @@ Task<> sendBlocks(std::shared_ptr<SpanJob> job) {
         if (full ? std::exchange(fresh, true) || !client.services.mayRefresh() : !client.services.waitForMore()) break;
         (void)co_await client.cluster.refresh();
         if (full) continue;
-        Sleep nap(client.clock, 200 * kMillisecond);
-        co_await nap;
+        co_await sleepFor(client.clock, 200 * kMillisecond);
     }
     if (placed.size() < least) co_return Ok{};
     for (u32 i = 0; i < all; i++) {
@@ -358,8 +349,7 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
             if (wholeOf(*job) == all || job->abandoned) break;
             if (std::string why; wholeOf(*job) < least && worthWaiting(*job, least, why)) {
                 wait.waits(why.substr(std::min<std::size_t>(why.size(), 2))); // without "; "
-                Sleep nap(client.clock, pause);
-                co_await nap;
+                co_await sleepFor(client.clock, pause);
                 (void)co_await client.cluster.refresh();
             } else {
                 if (!full_since) full_since = client.clock.now();

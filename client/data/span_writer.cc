@@ -18,10 +18,8 @@ SpanWriter::SpanWriter(Client& client, NewId id, ContentId content, const Policy
 }
 
 SpanWriter::~SpanWriter() {
-    if (job_ && !job_->finished) job_->abandon();
+    if (!job_->finished) job_->abandon();
 }
-SpanWriter::SpanWriter(SpanWriter&&) noexcept = default;
-SpanWriter& SpanWriter::operator=(SpanWriter&&) noexcept = default;
 
 u64 SpanWriter::room() const { return job_->room(); }
 u64 SpanWriter::filled() const { return job_->filled; }

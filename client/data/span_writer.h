@@ -28,8 +28,7 @@ public:
     // `length_known`: the span's length if it is known (its scheme is then chosen at once), else 0.
     SpanWriter(Client& client, NewId id, ContentId content, const Policy& policy, u64 offset, u64 length_known = 0);
     ~SpanWriter();
-    SpanWriter(SpanWriter&&) noexcept;
-    SpanWriter& operator=(SpanWriter&&) noexcept;
+    SpanWriter(const SpanWriter&) = delete;
 
     u64 room() const;
     u64 filled() const;

@@ -41,22 +41,26 @@ Task<Result<>> FileWriter::append(std::span<const u8> bytes) {
             size_ += bytes.size();
             co_return Ok{};
         }
-        streaming_ = true;
-        const std::string head = std::move(head_);
-        head_.clear();
-        size_ = 0;
-        auto put_head = co_await put(std::span<const u8>(reinterpret_cast<const u8*>(head.data()), head.size()));
-        if (!put_head) failed_ = put_head.error();
-        CO_TRY_OK(std::move(put_head));
+        CO_TRY_OK(co_await beginStreaming());
     }
-    auto done = co_await put(bytes);
-    if (!done) failed_ = done.error();
-    co_return done;
+    co_return co_await put(bytes);
+}
+
+// The file is too long to stay inline.
+Task<Result<>> FileWriter::beginStreaming() {
+    streaming_ = true;
+    size_ = 0;
+    const std::string head = std::exchange(head_, {});
+    const std::span<const u8> bytes(reinterpret_cast<const u8*>(head.data()), head.size());
+    co_return co_await put(bytes);
 }
 
 Task<Result<>> FileWriter::put(std::span<const u8> bytes) {
     while (!bytes.empty()) {
-        if (!current_) { CO_TRY_OK(co_await openSpan()); }
+        if (!current_) {
+            const auto opened = co_await openSpan();
+            if (!opened) co_return fail(opened.error());
+        }
         const std::size_t taken = current_->writer->fill(bytes.first(std::min(bytes.size(), kBreath)));
         CHECK(taken > 0);
         size_ += taken;
@@ -79,10 +83,9 @@ Task<Result<u64>> FileWriter::appendFrom(const StripeRead& read, u64 at, u64 byt
     if (!client_.coder || (size_ > 0 && !streaming_) || current_ || bytes > kMaxFileSize - size_ || span % stripe != 0)
         co_return u64{0};
     u64 taken = 0;
-    Error wrong;
+    Result<> opened = Ok{};
     while (bytes - taken >= span) {
-        auto opened = co_await openSpan(span);
-        if (!opened) wrong = opened.error();
+        opened = co_await openSpan(span);
         if (!opened) break;
         streaming_ = true;
         while (current_->writer->room() > 0) {
@@ -94,14 +97,9 @@ Task<Result<u64>> FileWriter::appendFrom(const StripeRead& read, u64 at, u64 byt
         closeSpan();
     }
     // The reader is the caller's: nothing may call it after this.
-    for (auto& p : parts_) {
-        if (!p->writer) continue;
-        (void)co_await p->writer->sealed();
-    }
-    if (wrong.code != Code::Ok) {
-        failed_ = wrong;
-        co_return wrong;
-    }
+    for (auto& p : parts_)
+        if (p->writer) co_await p->writer->sealed();
+    if (!opened) co_return fail(opened.error());
     co_return taken;
 }
 
@@ -142,8 +140,7 @@ Task<Result<bool>> FileWriter::renew() {
     if (renewals_++ >= kRenewals) co_return false;
     CO_TRY_OK(co_await begin());
     auto drained = co_await queue().drain();
-    if (!drained) failed_ = drained.error();
-    CO_TRY_OK(drained);
+    if (!drained) co_return fail(drained.error());
     queue_.reset();
     std::vector<SpanRecord> before = std::move(given_);
     for (const NewSpanPtr& p : parts_) before.push_back(std::move(p->made->span));
@@ -199,22 +196,9 @@ Task<Result<>> FileWriter::skip(u64 bytes) {
     if (bytes > kMaxFileSize - size_) co_return Error(Code::TooLarge, "a file has at most 2^60 bytes");
     if (bytes < kWorthAHole) {
         const std::vector<u8> zeros(bytes);
-        auto done = co_await append(zeros);
-        co_return done;
+        co_return co_await append(zeros);
     }
-    auto done = co_await hole(bytes);
-    if (!done) failed_ = done.error();
-    co_return done;
-}
-
-Task<Result<>> FileWriter::hole(u64 bytes) {
-    if (!streaming_) {
-        streaming_ = true;
-        const std::string head = std::move(head_);
-        head_.clear();
-        size_ = 0;
-        CO_TRY_OK(co_await put(std::span<const u8>(reinterpret_cast<const u8*>(head.data()), head.size())));
-    }
+    if (!streaming_) { CO_TRY_OK(co_await beginStreaming()); }
     closeSpan();
     if (!parts_.empty() && parts_.back()->made && parts_.back()->made->span.geometry.hole())
         parts_.back()->made->span.hole_length += bytes;
@@ -228,10 +212,7 @@ Task<> FileWriter::giveUp() {
     if (current_) current_->cancel();
     // What is under way has its receipts soon, or ends by itself and is given back then.
     const u64 until = client_.clock.now().value + kGiveUpFor;
-    while (queue().busy() && client_.clock.now().value < until) {
-        Sleep nap(client_.clock, kGiveUpLook);
-        co_await nap;
-    }
+    while (queue().busy() && client_.clock.now().value < until) co_await sleepFor(client_.clock, kGiveUpLook);
     queue_.reset();
     parts_.clear();
     (void)co_await client_.giveUp(id_);
@@ -252,10 +233,7 @@ Task<Result<shard::NewContent>> FileWriter::finish() {
     auto settled = co_await checkSpace();
     if (settled) settled = co_await queue().drain();
     if (settled) settled = co_await stage(kMaxSpansPerCommit);
-    if (!settled) {
-        failed_ = settled.error();
-        co_return failed_;
-    }
+    if (!settled) co_return fail(settled.error());
     content.content = id_.content(); // staging may have renewed it
     for (auto& p : parts_) {
         given_.push_back(p->made->span);

@@ -55,7 +55,8 @@ private:
     Task<Result<>> checkSpace();
     Task<Result<>> openSpan(u64 length_known = 0);
     Task<Result<>> stage(std::size_t keep);
-    Task<Result<>> hole(u64 bytes);
+    Task<Result<>> beginStreaming();
+    Error fail(const Error& error) { return failed_ = error; } // every later call repeats it
     void closeSpan();
     SpanQueue& queue();
 

@@ -158,10 +158,7 @@ u64 Connection::send(Kind kind, u8 flags, u64 call, std::string&& body, Buffer p
     }
     setQueued(queued_ + filling_.bytes - before);
     if (queued_ > kMostUnsentBytes) close(Error(Code::Busy, "it does not read what it asked for"));
-    if (!sending_ && !soon_) {
-        soon_ = true;
-        ring_.prepareSoon(*this);
-    }
+    if (!sending_ && !std::exchange(soon_, true)) ring_.prepareSoon(*this);
     return fillingBatch_;
 }
 
@@ -220,10 +217,7 @@ void Connection::complete(int result) {
     }
     sending_ = false;
     leaving_.clear();
-    if (open_ && !filling_.pieces.empty() && !soon_) {
-        soon_ = true;
-        ring_.prepareSoon(*this);
-    }
+    if (open_ && !filling_.pieces.empty() && !std::exchange(soon_, true)) ring_.prepareSoon(*this);
     progress_.pulse();
 }
 

@@ -1,7 +1,7 @@
 // Connection: frames over one TCP socket, both ways, after the handshake.
 //
 // Sending never waits: frames are queued, and what was queued in one turn of the ring leaves in one
-// sendmsg. Small bodies are copied together, large ones are sent from where they are, and payloads.h has the rest.
+// sendmsg. Small bodies are copied together, and large ones are sent from where they are. payloads.h says how payloads travel.
 // run() receives until either side closes. Used by Server and Pool; a shared_ptr because replies and
 // the kernel may outlive its owner's interest. Thread-safety: none.
 #pragma once

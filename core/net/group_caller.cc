@@ -53,8 +53,7 @@ Task<> GroupCaller::backOff(u32 attempt, u64 least_ns) {
     // Jittered, so that a hiccup does not become a storm; and those who were told one time do not come back at one time.
     u64 wait = most / 2 + random_.below(most / 2 + 1);
     if (wait < least_ns) wait = least_ns + random_.below(least_ns / 2 + 1);
-    Sleep nap(clock_, wait);
-    co_await nap;
+    co_await sleepFor(clock_, wait);
     co_return Ok{};
 }
 

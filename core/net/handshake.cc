@@ -215,12 +215,10 @@ Task<Result<Peer>> serveHandshake(Ring& ring, int fd, const Credentials& mine, c
     if (!welcome) {
         verdict.status = static_cast<u8>(Verdict::kKeyRefused);
         CO_TRY_OK(co_await farewell(ring, fd, &verdict, sizeof verdict, deadline));
-    } else {
-        CO_TRY_OK(co_await transmit(ring, fd, &verdict, sizeof verdict, deadline));
-    }
-    if (!welcome)
         co_return Error(Code::Denied, (proven ? "revoked key of " : "wrong key for ") + name + " version " +
                                           std::to_string(theirs.key_version));
+    }
+    CO_TRY_OK(co_await transmit(ring, fd, &verdict, sizeof verdict, deadline));
 
     Peer peer;
     peer.role = client ? Role::kClient : Role::kServer;

@@ -1,6 +1,8 @@
 #include "core/net/keys.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <cerrno>
@@ -15,15 +17,7 @@ namespace skua::net {
 
 namespace {
 
-std::string hex(const MacKey& key) {
-    static constexpr char kDigits[] = "0123456789abcdef";
-    std::string out;
-    for (u8 b : key) {
-        out += kDigits[b >> 4];
-        out += kDigits[b & 15];
-    }
-    return out;
-}
+std::string hex(const MacKey& key) { return fmt::format("{:02x}", fmt::join(key, "")); }
 
 Result<MacKey> keyFrom(std::string_view text, const std::string& path) {
     MacKey key;

@@ -97,8 +97,7 @@ Task<> Server::acceptLoop(int fd) {
             if (accepted == -ECONNABORTED || accepted == -EINTR) continue;
             if (often.allow())
                 log::warn("accept failed address={} error={}{}", address().text, std::strerror(-accepted), often.skipped());
-            Sleep nap(ring_, 100 * kMillisecond); // out of files or memory: it may pass
-            co_await nap;
+            co_await sleepFor(ring_, 100 * kMillisecond); // out of files or memory: it may pass
             continue;
         }
         if (stopping_ || unproven_ >= kMaxUnproven || connections_.size() >= kMaxConnections) {

@@ -4,7 +4,7 @@
 //   | slot 0 | slot 1 | ... | control page: whether the client has attached, and which slots it holds |
 //
 // The server offers a sealed memfd in a reply (frame.h). The client opens it through /proc, which the kernel allows to the
-// server's own user and to root. Only Payloads uses this class, and it knows what to do when the memory cannot be had.
+// server's own user and to root. Only Payloads uses this class. It falls back to the socket when there is no slot.
 //
 // The server does not trust the client: no other connection ever gets this memory, and its size cannot change. A client that
 // writes to it spoils only its own replies. Buffers stay valid after the connection or the server has ended, and any thread may

@@ -9,6 +9,7 @@
 #include "blocks/service.h"
 #include "core/base/log.h"
 #include "core/data/receipt.h"
+#include "tests/unit/support/block_service.h"
 
 using namespace skua;
 using namespace skua::blocks;
@@ -36,12 +37,12 @@ struct World {
         StoreOptions options;
         options.ahead = 0;
         options.max_open = 16;
-        CHECK(service->add(std::move(*disk), options));
-        CHECK(service->setIdentity(*service->disks()[0], kDisk, kIncarnation));
+        CHECK(serveDisk(*service, std::move(*disk), options));
+        CHECK(setIdentity(*ring, *service, *service->disks()[0], kDisk, kIncarnation));
         Buffer data = page();
         std::vector<u64> sums(1);
         makePageSums(kept, 0, data.data(), sums);
-        CHECK(runBlocking(*ring, service->disks()[0]->store->write(kept, blockSum(kept, sums), data, sums, 0)));
+        CHECK(runBlocking(*ring, service->disks()[0]->store->writer().write(kept, blockSum(kept, sums), data, sums, 0)));
     }
     static Buffer page() {
         Buffer b = Buffer::allocate(kPage);
@@ -114,7 +115,7 @@ extern "C" int LLVMFuzzerTestOneInput(const u8* bytes, std::size_t size) {
         }
         world.service->request(peer, net::Reply(), std::move(message));
     }
-    const auto there = runBlocking(*world.ring, world.service->disks()[0]->store->read(world.kept, 0, kPage));
+    const auto there = runBlocking(*world.ring, world.service->disks()[0]->store->reader().read(world.kept, 0, kPage));
     CHECK(there && there->data.data()[0] == 7);
     return 0;
 }

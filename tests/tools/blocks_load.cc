@@ -16,6 +16,7 @@
 #include "core/data/receipt.h"
 #include "core/net/group_caller.h"
 #include "core/net/pool.h"
+#include "tests/unit/support/block_service.h"
 
 using namespace skua;
 using namespace skua::blocks;
@@ -26,11 +27,10 @@ const net::Keys kKeys(ClusterId{1}, MacKey{1, 2, 3});
 constexpr BlockServiceId kDisk{1};
 
 void add(Ring& ring, Service& service, const std::string& dir) {
-    (void)ring;
     auto disk = Disk::open(dir, kKeys.cluster());
     CHECK(disk);
-    CHECK(service.add(std::move(*disk), StoreOptions{}));
-    CHECK(service.setIdentity(*service.disks()[0], kDisk, Incarnation{1}));
+    CHECK(serveDisk(service, std::move(*disk), StoreOptions{}));
+    CHECK(setIdentity(ring, service, *service.disks()[0], kDisk, Incarnation{1}));
 }
 
 Task<> untilSignal(Ring& ring, Signals& signals, net::Server& server, Service& service) {

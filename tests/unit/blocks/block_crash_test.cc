@@ -34,7 +34,7 @@ Task<> writeAndErase(Store& store, Promises& promises, u32 first, u32 end, Rando
         const Buffer data = bytesOf(n, lengthOf(n));
         const std::vector<u64> sums = sumsOf(id, data, 0, lengthOf(n));
         promises[n] = Promise::kEither;
-        const auto stored = co_await store.write(id, sumOf(id, data), data, sums, 1);
+        const auto stored = co_await store.writer().write(id, sumOf(id, data), data, sums, 1);
         CHECK(stored || stored.code() == Code::NoSpace);
         promises[n] = stored ? Promise::kPresent : Promise::kAbsent;
         if (stored) mine.push_back(n);
@@ -64,11 +64,11 @@ Task<> runWriters(World& w, Promises& promises, u32 first, u32 end, u64 seed) {
 std::string examine(const std::string& image, const std::vector<Promise>& promises) {
     World w(image, 0, kCapacity, false);
     if (!w.started) return w.trouble;
-    if (auto trouble = w.store->damage() + w.store->notice(); !trouble.empty()) return trouble;
+    if (auto trouble = w.store->health().damage() + w.store->health().notice(); !trouble.empty()) return trouble;
     for (u32 n = kBlocks; n < kBlocks + 4; n++) // they must not overwrite the others
         if (const auto stored = w.write(n, lengthOf(n)); !stored) return stored.error().message();
     for (u32 n = 0; n < kBlocks; n++) {
-        const bool found = w.store->find(blockId(n)) != nullptr;
+        const bool found = w.store->catalog().find(blockId(n)) != nullptr;
         if (found && promises[n] == Promise::kAbsent) return fmt::format("block {} is back", n);
         if (!found && promises[n] != Promise::kPresent) continue;
         if (const std::string wrong = w.check(n, lengthOf(n)); !wrong.empty()) return fmt::format("block {}: {}", n, wrong);

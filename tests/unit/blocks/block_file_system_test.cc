@@ -55,11 +55,12 @@ TEST_F(FileSystem, IfOthersFillItTheDiskIsFullButNotBroken) {
     available = 10u << 20;
     for (u32 n = 1; n < 6; n++) EXPECT_EQ(w.write(n, n * kMaxPiece).code(), Code::NoSpace);
     EXPECT_EQ(w.write(6, kPage).code(), Code::NoSpace);
-    EXPECT_EQ(w.store->freeBytes(), 0u);
-    EXPECT_FALSE(w.store->readOnly());
+    EXPECT_EQ(w.store->space().freeBytes(), 0u);
+    EXPECT_FALSE(w.store->health().readOnly());
     EXPECT_EQ(w.check(0, kMaxPiece), "");
     available = 1ull << 40;
-    for (int i = 0; i < 1000 && w.store->freeBytes() == 0; i++) runBlocking(*w.ring, sleepFor(*w.ring, 20 * kMillisecond));
+    for (int i = 0; i < 1000 && w.store->space().freeBytes() == 0; i++)
+        runBlocking(*w.ring, sleepFor(*w.ring, 20 * kMillisecond));
     EXPECT_TRUE(w.write(1, kMaxPiece));
 }
 
@@ -71,7 +72,7 @@ TEST_F(FileSystem, WithoutHolesErasedSlotsServeBlocksOfTheSameSize) {
     for (u32 n = 1; n < blocks; n += 2) erased.push_back(blockId(n));
     ASSERT_TRUE(runBlocking(*w.ring, w.store->erase(erased)));
     EXPECT_EQ(fill(w, 1000, 4 * kMaxPiece), 0u);
-    EXPECT_GE(w.store->freeBytes(), erased.size() * kMaxPiece);
+    EXPECT_GE(w.store->space().freeBytes(), erased.size() * kMaxPiece);
     EXPECT_EQ(fill(w, 2000, kMaxPiece), erased.size());
     for (u32 n = 0; n < blocks; n += 2) ASSERT_EQ(w.check(n, kMaxPiece), "");
 }

@@ -11,6 +11,7 @@
 #include "core/data/receipt.h"
 #include "raft/messages.h"
 #include "shard/messages.h"
+#include "tests/unit/support/block_service.h"
 
 namespace skua::blocks {
 namespace {
@@ -196,7 +197,7 @@ protected:
         options.ahead = 0;
         options.only_disk = only;
         options.stall_ns = kSecond;
-        EXPECT_TRUE(to.add(std::move(*disk), options));
+        EXPECT_TRUE(serveDisk(to, std::move(*disk), options));
     }
     ~MembershipTest() override {
         if (member) member->stop();
@@ -251,7 +252,7 @@ protected:
         std::vector<u64> sums(length / kPage);
         makePageSums(id, 0, data.data(), sums);
         const u64 sum = blockSum(id, sums);
-        return runBlocking(*ring, store.write(id, sum, data, sums, 1)).has_value();
+        return runBlocking(*ring, store.writer().write(id, sum, data, sums, 1)).has_value();
     }
 
     std::unique_ptr<Ring> ring;
@@ -283,8 +284,8 @@ TEST_F(MembershipTest, ErasesWhatAShardCallsGarbageAndSaysSo) {
     cluster.garbage = {blockId(1), blockId(77)};
     ASSERT_TRUE(soon([&] { return !cluster.done.empty(); }));
     EXPECT_EQ(cluster.done, (std::vector<BlockId>{blockId(1), blockId(77)}));
-    EXPECT_EQ(disk().store->find(blockId(1)), nullptr);
-    EXPECT_NE(disk().store->find(blockId(2)), nullptr);
+    EXPECT_EQ(disk().store->catalog().find(blockId(1)), nullptr);
+    EXPECT_NE(disk().store->catalog().find(blockId(2)), nullptr);
 }
 
 TEST_F(MembershipTest, KeepsABlockThatAShardListsAsGarbageWithoutOwningIt) {
@@ -294,8 +295,8 @@ TEST_F(MembershipTest, KeepsABlockThatAShardListsAsGarbageWithoutOwningIt) {
     join();
     ASSERT_TRUE(soon([&] { return !cluster.done.empty(); }));
     EXPECT_EQ(cluster.done, (std::vector<BlockId>{foreign, blockId(1)}));
-    EXPECT_NE(disk().store->find(foreign), nullptr);
-    EXPECT_EQ(disk().store->find(blockId(1)), nullptr);
+    EXPECT_NE(disk().store->catalog().find(foreign), nullptr);
+    EXPECT_EQ(disk().store->catalog().find(blockId(1)), nullptr);
 }
 
 TEST_F(MembershipTest, SweepsTheDeadKeepsTheReferencedAndAsksAgainAboutTheRest) {
@@ -303,9 +304,9 @@ TEST_F(MembershipTest, SweepsTheDeadKeepsTheReferencedAndAsksAgainAboutTheRest) 
     cluster.dead = {blockId(1)};
     cluster.referenced = {blockId(2)};
     join();
-    ASSERT_TRUE(soon([&] { return disk().store->find(blockId(1)) == nullptr; }));
-    EXPECT_NE(disk().store->find(blockId(2)), nullptr);
-    EXPECT_NE(disk().store->find(blockId(3)), nullptr);
+    ASSERT_TRUE(soon([&] { return disk().store->catalog().find(blockId(1)) == nullptr; }));
+    EXPECT_NE(disk().store->catalog().find(blockId(2)), nullptr);
+    EXPECT_NE(disk().store->catalog().find(blockId(3)), nullptr);
     ASSERT_TRUE(soon([&] {
         DiskInfo info;
         disk().store->fillInfo(info);
@@ -327,8 +328,8 @@ TEST_F(MembershipTest, ARegistryThatWasRestoredMakesItAskAgainAboutBlocksThatWer
     cluster.dead = {blockId(2)}; // its file was made after the backup
     cluster.incarnation = Incarnation{1000};
     cluster.forget = true;
-    ASSERT_TRUE(soon([&] { return disk().store->find(blockId(2)) == nullptr; }));
-    EXPECT_NE(disk().store->find(blockId(1)), nullptr);
+    ASSERT_TRUE(soon([&] { return disk().store->catalog().find(blockId(2)) == nullptr; }));
+    EXPECT_NE(disk().store->catalog().find(blockId(1)), nullptr);
     ASSERT_TRUE(soon([&] { return unsettled() == 0; }));
 }
 
@@ -340,8 +341,10 @@ TEST_F(MembershipTest, WhatAWriterThatIsAwayHasStoredStaysForAWhile) {
     ASSERT_TRUE(soon([&] { return cluster.asked.size() >= 6; }));
     // Its writer is back, and reads it.
     const bool early = ring->now().value < begun + 500 * kMillisecond;
-    if (early) { EXPECT_NE(disk().store->find(blockId(1)), nullptr); }
-    ASSERT_TRUE(soon([&] { return disk().store->find(blockId(1)) == nullptr && disk().store->find(blockId(2)) == nullptr; }));
+    if (early) { EXPECT_NE(disk().store->catalog().find(blockId(1)), nullptr); }
+    ASSERT_TRUE(soon([&] {
+        return disk().store->catalog().find(blockId(1)) == nullptr && disk().store->catalog().find(blockId(2)) == nullptr;
+    }));
     EXPECT_GE(ring->now().value, begun + 600 * kMillisecond);
 }
 
@@ -349,7 +352,7 @@ TEST_F(MembershipTest, ADiskWhoseFolderIsGoneTakesNoBlocksUntilItIsBack) {
     join();
     ASSERT_TRUE(soon([&] { return disk().takesBlocks(); }));
     std::filesystem::rename(dir, dir + "-away");
-    EXPECT_TRUE(soon([&] { return !disk().store->present() && !disk().takesBlocks(); }));
+    EXPECT_TRUE(soon([&] { return !disk().store->health().present() && !disk().takesBlocks(); }));
     std::filesystem::rename(dir + "-away", dir);
     EXPECT_TRUE(soon([&] { return disk().takesBlocks(); }));
 }
@@ -360,7 +363,7 @@ TEST_F(MembershipTest, ADiskThatCannotBeReadCountsAsMissingAfterAWhile) {
     ASSERT_TRUE(soon([&] { return disk().takesBlocks(); }));
     std::filesystem::rename(dir + "/FORMAT", dir + "/FORMAT.away");
     std::filesystem::create_directory(dir + "/FORMAT"); // is there, and cannot be read
-    EXPECT_TRUE(soon([&] { return !disk().store->present() && !disk().takesBlocks(); }));
+    EXPECT_TRUE(soon([&] { return !disk().store->health().present() && !disk().takesBlocks(); }));
     std::filesystem::remove(dir + "/FORMAT");
     std::filesystem::rename(dir + "/FORMAT.away", dir + "/FORMAT");
     EXPECT_TRUE(soon([&] { return disk().takesBlocks(); }));
@@ -433,12 +436,12 @@ TEST_F(MembershipTest, ADiskThatHangsDelaysNoHeartbeatAndNoErasureOfAnother) {
     for (const u32 n : {1u, 2u}) {
         cluster.garbage = {blockId(n)};
         EXPECT_TRUE(soon([&] { return cluster.garbage.empty(); })) << n;
-        EXPECT_EQ(disk().store->find(blockId(n)), nullptr) << n;
+        EXPECT_EQ(disk().store->catalog().find(blockId(n)), nullptr) << n;
     }
     cluster.dead = {blockId(3)};
-    EXPECT_TRUE(soon([&] { return disk().store->find(blockId(3)) == nullptr; }));
+    EXPECT_TRUE(soon([&] { return disk().store->catalog().find(blockId(3)) == nullptr; }));
     const u32 beats = cluster.beats;
-    EXPECT_TRUE(soon([&] { return cluster.beats > beats && !hanging.store->present(); }));
+    EXPECT_TRUE(soon([&] { return cluster.beats > beats && !hanging.store->health().present(); }));
     EXPECT_TRUE(disk().takesBlocks());
     release.set_value();
     EXPECT_TRUE(soon([&] { return hanging.takesBlocks() && hanging.disk.info().incarnation == Incarnation{1000}; }));
@@ -458,8 +461,8 @@ TEST_F(MembershipTest, WritesTheBlocksAgainThatASpanMisses) {
     EXPECT_EQ(r.block.id.reservation, ReservationId{70});
     EXPECT_TRUE(
         receiptHolds(keys.receiptKey(kDisk), {kDisk, r.proof.incarnation, r.block.id, 2 * kPage, r.block.sum, r.proof.mac}));
-    ASSERT_NE(disk().store->find(r.block.id), nullptr);
-    EXPECT_EQ(*runBlocking(*ring, disk().store->verify(r.block.id)), true);
+    ASSERT_NE(disk().store->catalog().find(r.block.id), nullptr);
+    EXPECT_EQ(*runBlocking(*ring, disk().store->reader().verify(r.block.id)), true);
 
     // Somebody else was faster: the block is given back.
     cluster.replaced.reset();
@@ -515,8 +518,8 @@ TEST_F(MembershipTest, AShardHearsSoonOfABlockThatStaysBad) {
     ASSERT_TRUE(write(last, *disk().store, 16 * kPage)); // it has the first slot
     std::fstream(dir + "/segments/000001", std::ios::in | std::ios::out | std::ios::binary).put('\x55');
     for (u32 n = 0; n < last; n++) ASSERT_TRUE(write(n, *disk().store, 16 * kPage));
-    EXPECT_FALSE(*runBlocking(*ring, disk().store->verify(blockId(last))));
-    ASSERT_EQ(disk().store->bad().size(), 1u);
+    EXPECT_FALSE(*runBlocking(*ring, disk().store->reader().verify(blockId(last))));
+    ASSERT_EQ(disk().store->catalog().bad().size(), 1u);
     cluster.away = true;
     join(0, 14 * kDay);
     for (int i = 0; i < 20; i++) turn();
@@ -530,20 +533,35 @@ TEST_F(MembershipTest, AShardHearsOfAllMarkedBlocksAtOnce) {
     for (u32 n = 0; n < 5; n++) ASSERT_TRUE(write(n, *disk().store, 16 * kPage));
     const std::string file = dir + "/segments/000001";
     std::fstream(file, std::ios::in | std::ios::out | std::ios::binary) << std::string(std::filesystem::file_size(file), '\x55');
-    for (u32 n = 0; n < 5; n++) EXPECT_FALSE(*runBlocking(*ring, disk().store->verify(blockId(n))));
+    for (u32 n = 0; n < 5; n++) EXPECT_FALSE(*runBlocking(*ring, disk().store->reader().verify(blockId(n))));
     join(0, 14 * kDay);
     ASSERT_TRUE(soon([&] { return cluster.bad.size() == 5; }));
 }
 
 TEST_F(MembershipTest, AShardHearsOfABlockThatAHealthyDiskLacks) {
     ASSERT_TRUE(write(1));
-    ASSERT_TRUE(runBlocking(*ring, disk().store->settle({blockId(1)})));
+    ASSERT_TRUE(runBlocking(*ring, disk().store->unsettled().settle({blockId(1)})));
     for (u32 n = 1; n <= 2; n++) cluster.span.blocks.push_back({blockId(n), kDisk, 0, false});
     join(0, 14 * kDay);
     ASSERT_TRUE(soon([&] { return !cluster.bad.empty(); }));
     EXPECT_EQ(cluster.bad, std::vector<BlockId>{blockId(2)});
     // The disk may be an old copy, with blocks that were erased since: the shard is asked about all of them again.
     ASSERT_TRUE(soon([&] { return std::ranges::count(cluster.asked, blockId(1)) > 0; }));
+}
+
+TEST_F(MembershipTest, ABlockThatOneDiskLacksDoesNotMakeAnotherAskAboutAllOfIts) {
+    const std::string second = dir + "/second";
+    ASSERT_TRUE(Disk::format(second, keys.cluster(), 160u << 20));
+    addDisk(service, second);
+    for (u32 n = 0; n < 2; n++) {
+        Store& store = *service.disks()[n]->store;
+        ASSERT_TRUE(write(n, store, kPage));
+        ASSERT_TRUE(runBlocking(*ring, store.unsettled().settle({blockId(n)})));
+    }
+    cluster.span.blocks.push_back({blockId(2), kDisk, 0, false});
+    join(0, 14 * kDay);
+    ASSERT_TRUE(soon([&] { return std::ranges::count(cluster.asked, blockId(0)) > 3; }));
+    EXPECT_EQ(service.disks()[1]->store->unsettled().size(), 0u);
 }
 
 TEST_F(MembershipTest, TheScrubContinuesWhereItWas) {

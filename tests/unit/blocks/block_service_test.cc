@@ -12,6 +12,7 @@
 #include "core/net/group_caller.h"
 #include "core/net/pool.h"
 #include "core/wire/arbitrary.h"
+#include "tests/unit/support/block_service.h"
 
 namespace skua::blocks {
 namespace {
@@ -54,8 +55,8 @@ protected:
         StoreOptions options;
         options.ahead = 0;
         options.max_open = 8;
-        ASSERT_TRUE(service->add(std::move(*disk), options));
-        ASSERT_TRUE(service->setIdentity(*service->disks()[0], kDisk, kIncarnation));
+        ASSERT_TRUE(serveDisk(*service, std::move(*disk), options));
+        ASSERT_TRUE(setIdentity(*ring, *service, *service->disks()[0], kDisk, kIncarnation));
         server = std::make_unique<net::Server>(*ring, net::Credentials::server(keys, "blocks-0"), *service);
         ASSERT_TRUE(server->listen({"127.0.0.1:0"}));
         client = std::make_unique<net::Pool>(*ring, net::Credentials::client(keys, "local"));
@@ -235,8 +236,8 @@ TEST_F(ServiceTest, ALostBlockIsRebuiltFromTheOthersAndDamagedSourcesAreFoundOut
         ASSERT_TRUE(disk);
         StoreOptions options;
         options.ahead = 0;
-        ASSERT_TRUE(service->add(std::move(*disk), options));
-        ASSERT_TRUE(service->setIdentity(*service->disks()[i], BlockServiceId{kDisk.value + i}, kIncarnation));
+        ASSERT_TRUE(serveDisk(*service, std::move(*disk), options));
+        ASSERT_TRUE(setIdentity(*ring, *service, *service->disks()[i], BlockServiceId{kDisk.value + i}, kIncarnation));
     }
     net::Pool servers(*ring, net::Credentials::server(keys, "blocks-0"));
     service->setTransport(servers);
@@ -247,13 +248,14 @@ TEST_F(ServiceTest, ALostBlockIsRebuiltFromTheOthersAndDamagedSourcesAreFoundOut
     RebuildBlock request{BlockServiceId{kDisk.value + 3}, kIncarnation, blockId(9), 0, 2, 1, length, 0, {}};
     for (u32 i = 0; i < 3; i++) {
         const BlockId id = blockId(i);
-        ASSERT_TRUE(runBlocking(*ring, service->disks()[i]->store->open(id, length, 1)));
+        ASSERT_TRUE(runBlocking(*ring, service->disks()[i]->store->writer().open(id, length, 1)));
         for (u32 from = 0; from < length; from += kMaxPiece) {
             const Buffer part = cells[i].slice(from, std::min(kMaxPiece, length - from));
-            ASSERT_TRUE(runBlocking(*ring, service->disks()[i]->store->piece(id, from, part, sumsOf(id, from / kPage, part))));
+            ASSERT_TRUE(
+                runBlocking(*ring, service->disks()[i]->store->writer().piece(id, from, part, sumsOf(id, from / kPage, part))));
         }
         const u64 sum = blockSum(id, sumsOf(id, 0, cells[i]));
-        ASSERT_TRUE(runBlocking(*ring, service->disks()[i]->store->finish(id, length, sum)));
+        ASSERT_TRUE(runBlocking(*ring, service->disks()[i]->store->writer().finish(id, length, sum)));
         if (i == 0) request.sum = sum;
         else request.sources.push_back({static_cast<u8>(i), BlockServiceId{kDisk.value + i}, id, server->address()});
     }

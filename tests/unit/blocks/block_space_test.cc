@@ -56,10 +56,10 @@ TEST(Space, WhatIsReportedAsFreeCanBeWrittenInAnotherSize) {
     std::optional<World> w(std::in_place, folder.path, 8u << 20);
     for (const u32 length : {516u << 10, 4u << 20, 132u << 10, 1028u << 10}) {
         if (length == 132u << 10) w.emplace(folder.path); // a restart must find the spare space again
-        const u64 free = w->store->freeBytes(), written = writeUntilFull(*w, blocks, length);
+        const u64 free = w->store->space().freeBytes(), written = writeUntilFull(*w, blocks, length);
         EXPECT_GE(written, free * 95 / 100) << length;
         EXPECT_LE(written, free * 105 / 100) << length;
-        EXPECT_LT(w->store->freeBytes(), storedBytes(length));
+        EXPECT_LT(w->store->space().freeBytes(), storedBytes(length));
         EXPECT_GE(w->info().used, kCapacity * 87 / 100); // a tenth of so small a disk is reserved for the index
         EXPECT_LE(diskUsage(folder.path + "/segments"), kCapacity * 91 / 100);
         eraseMost(*w, blocks);
@@ -70,15 +70,15 @@ TEST(Space, WhatIsReportedAsFreeCanBeWrittenInAnotherSize) {
 TEST(Space, ABlockThatEndsEarlyUsesOnlyItsLength) {
     const Folder folder;
     World w(folder.path);
-    const u64 free = w.store->freeBytes();
+    const u64 free = w.store->space().freeBytes();
     const BlockId id = blockId(1);
     const Buffer data = bytesOf(1, kMaxPiece);
-    ASSERT_TRUE(runBlocking(*w.ring, w.store->open(id, kMaxBlock, 1)));
-    ASSERT_TRUE(runBlocking(*w.ring, w.store->piece(id, 0, data, sumsOf(id, data, 0, kMaxPiece))));
-    ASSERT_TRUE(runBlocking(*w.ring, w.store->finish(id, kMaxPiece, sumOf(id, data))));
-    EXPECT_LE(free - w.store->freeBytes(), kMaxPiece * 102 / 100);
+    ASSERT_TRUE(runBlocking(*w.ring, w.store->writer().open(id, kMaxBlock, 1)));
+    ASSERT_TRUE(runBlocking(*w.ring, w.store->writer().piece(id, 0, data, sumsOf(id, data, 0, kMaxPiece))));
+    ASSERT_TRUE(runBlocking(*w.ring, w.store->writer().finish(id, kMaxPiece, sumOf(id, data))));
+    EXPECT_LE(free - w.store->space().freeBytes(), kMaxPiece * 102 / 100);
     EXPECT_TRUE(eventually(w, [&] { return diskUsage(folder.path + "/segments") < u64{2} * kMaxPiece; }));
-    EXPECT_TRUE(*runBlocking(*w.ring, w.store->verify(id)));
+    EXPECT_TRUE(*runBlocking(*w.ring, w.store->reader().verify(id)));
 }
 
 TEST(Space, FullyAllocatedSegmentsOfEarlierReleasesServeOtherSizes) {
@@ -116,7 +116,7 @@ TEST(Space, ErasedSmallBlocksFreeTheirSpaceWithoutNewWrites) {
         const Folder folder;
         Lengths blocks;
         std::optional<World> w(std::in_place, folder.path);
-        const u64 free = w->store->freeBytes();
+        const u64 free = w->store->space().freeBytes();
         for (u32 n = 0; n < 400; n++) {
             if (n == 200) w.emplace(folder.path); // half of them are in a blob file, and half in the log
             blocks[n] = kSmallBlock;
@@ -125,7 +125,8 @@ TEST(Space, ErasedSmallBlocksFreeTheirSpaceWithoutNewWrites) {
         eraseMost(*w, blocks);
         if (restart) w.emplace(folder.path);
         const u64 most = w->info().used * 105 / 100;
-        EXPECT_TRUE(eventually(*w, [&] { return blobAndLogBytes(folder.path) <= most && free - w->store->freeBytes() <= most; }));
+        EXPECT_TRUE(
+            eventually(*w, [&] { return blobAndLogBytes(folder.path) <= most && free - w->store->space().freeBytes() <= most; }));
         for (const auto& [n, length] : blocks) ASSERT_EQ(w->check(n, length), "");
     }
 }

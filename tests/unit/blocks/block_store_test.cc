@@ -67,7 +67,7 @@ TEST(Store, GivesBackWhatWasWrittenInEverySize) {
     World again(folder.path);
     for (u32 i = 0; i < lengths.size(); i++) {
         EXPECT_EQ(again.check(i, lengths[i]), "");
-        EXPECT_TRUE(*runBlocking(*again.ring, again.store->verify(blockId(i))));
+        EXPECT_TRUE(*runBlocking(*again.ring, again.store->reader().verify(blockId(i))));
     }
     EXPECT_EQ(again.info().blocks, lengths.size());
     EXPECT_EQ(again.info().unsettled, lengths.size());
@@ -80,7 +80,7 @@ TEST(Store, ARepeatedWriteIsTheSameBlockAndOtherBytesAreRefused) {
     ASSERT_TRUE(first && second);
     EXPECT_EQ(first->sum, second->sum);
     const BlockId id = blockId(1);
-    EXPECT_EQ(runBlocking(*w.ring, w.store->finish(id, 1u << 20, first->sum ^ 1)).code(), Code::Exists);
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().finish(id, 1u << 20, first->sum ^ 1)).code(), Code::Exists);
     EXPECT_EQ(w.check(1, 1u << 20), "");
 }
 
@@ -90,15 +90,16 @@ TEST(Store, PiecesMayComeInAnyOrderAndTwice) {
     const BlockId id = blockId(3);
     const u32 length = 3u << 20;
     const Buffer data = bytesOf(3, length);
-    ASSERT_TRUE(runBlocking(*w.ring, w.store->open(id, length, 1)));
+    ASSERT_TRUE(runBlocking(*w.ring, w.store->writer().open(id, length, 1)));
     for (const u32 at : {2u << 20, 0u, 2u << 20, 1u << 20})
-        ASSERT_TRUE(runBlocking(*w.ring, w.store->piece(id, at, data.slice(at, kMaxPiece), sumsOf(id, data, at, kMaxPiece))));
+        ASSERT_TRUE(
+            runBlocking(*w.ring, w.store->writer().piece(id, at, data.slice(at, kMaxPiece), sumsOf(id, data, at, kMaxPiece))));
     // The same place with other bytes is a mistake of the writer's.
     const Buffer other = bytesOf(4, kMaxPiece);
     std::vector<u64> sums(kMaxPiece / kPage);
     makePageSums(id, 0, other.data(), sums);
-    EXPECT_EQ(runBlocking(*w.ring, w.store->piece(id, 0, other, sums)).code(), Code::Invalid);
-    ASSERT_TRUE(runBlocking(*w.ring, w.store->finish(id, length, sumOf(id, data))));
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().piece(id, 0, other, sums)).code(), Code::Invalid);
+    ASSERT_TRUE(runBlocking(*w.ring, w.store->writer().finish(id, length, sumOf(id, data))));
     EXPECT_EQ(w.check(3, length), "");
 }
 
@@ -108,19 +109,19 @@ TEST(Store, RefusesWhatDoesNotFitItsSums) {
     const BlockId id = blockId(1);
     const Buffer data = bytesOf(1, 1u << 20);
     auto sums = sumsOf(id, data, 0, 1u << 20);
-    ASSERT_TRUE(runBlocking(*w.ring, w.store->open(id, 1u << 20, 1)));
-    EXPECT_EQ(runBlocking(*w.ring, w.store->piece(blockId(2), 0, data, sums)).code(), Code::NotFound); // not open
-    EXPECT_EQ(runBlocking(*w.ring, w.store->piece(id, 4096, data, sums)).code(), Code::Invalid);       // beyond `most`
-    EXPECT_EQ(runBlocking(*w.ring, w.store->piece(id, 100, data, sums)).code(), Code::Invalid);
+    ASSERT_TRUE(runBlocking(*w.ring, w.store->writer().open(id, 1u << 20, 1)));
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().piece(blockId(2), 0, data, sums)).code(), Code::NotFound); // not open
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().piece(id, 4096, data, sums)).code(), Code::Invalid);       // beyond `most`
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().piece(id, 100, data, sums)).code(), Code::Invalid);
     sums[17] ^= 1;
-    EXPECT_EQ(runBlocking(*w.ring, w.store->piece(id, 0, data, sums)).code(), Code::Corrupt);
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().piece(id, 0, data, sums)).code(), Code::Corrupt);
     sums[17] ^= 1;
-    ASSERT_TRUE(runBlocking(*w.ring, w.store->piece(id, 0, data, sums)));
-    EXPECT_EQ(runBlocking(*w.ring, w.store->finish(id, 2u << 20, 5)).code(), Code::Invalid);
-    EXPECT_EQ(runBlocking(*w.ring, w.store->finish(id, 1u << 20, 5)).code(), Code::Corrupt);
-    EXPECT_EQ(runBlocking(*w.ring, w.store->finish(id, 1u << 20, 5)).code(), Code::NotFound); // dropped
-    EXPECT_EQ(runBlocking(*w.ring, w.store->open(id, kMaxBlock + 1, 1)).code(), Code::Invalid);
-    EXPECT_EQ(runBlocking(*w.ring, w.store->open(BlockId{}, 4096, 1)).code(), Code::Invalid);
+    ASSERT_TRUE(runBlocking(*w.ring, w.store->writer().piece(id, 0, data, sums)));
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().finish(id, 2u << 20, 5)).code(), Code::Invalid);
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().finish(id, 1u << 20, 5)).code(), Code::Corrupt);
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().finish(id, 1u << 20, 5)).code(), Code::NotFound); // dropped
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().open(id, kMaxBlock + 1, 1)).code(), Code::Invalid);
+    EXPECT_EQ(runBlocking(*w.ring, w.store->writer().open(BlockId{}, 4096, 1)).code(), Code::Invalid);
     EXPECT_EQ(w.info().blocks, 0u);
     EXPECT_EQ(w.info().open, 0u);
 }
@@ -129,7 +130,7 @@ TEST(Store, AFullDiskTakesNoMoreAndGoesOnServingAndErasingGivesTheRoomBack) {
     Folder folder;
     World w(folder.path);
     u32 n = 0;
-    Result<Store::Stored> last = Store::Stored{};
+    Result<Stored> last = Stored{};
     while ((last = w.write(n, 4u << 20))) ASSERT_LT(++n, 100u);
     EXPECT_EQ(last.code(), Code::NoSpace);
     EXPECT_GE(u64{n} * (4u << 20), kCapacity * 7 / 10); // most of the disk is data
@@ -138,11 +139,11 @@ TEST(Store, AFullDiskTakesNoMoreAndGoesOnServingAndErasingGivesTheRoomBack) {
     std::vector<BlockId> all;
     for (u32 i = 0; i < n; i++) all.push_back(blockId(i));
     ASSERT_TRUE(runBlocking(*w.ring, w.store->erase(all)));
-    EXPECT_EQ(runBlocking(*w.ring, w.store->read(blockId(0), 0, 4096)).code(), Code::NotFound);
+    EXPECT_EQ(runBlocking(*w.ring, w.store->reader().read(blockId(0), 0, 4096)).code(), Code::NotFound);
     // The same room serves another class.
     for (u32 i = 0; i < 60; i++) ASSERT_TRUE(w.write(2000 + i, 1u << 20)) << i;
     EXPECT_EQ(w.check(2059, 1u << 20), "");
-    EXPECT_FALSE(w.store->readOnly());
+    EXPECT_FALSE(w.store->health().readOnly());
 }
 
 TEST(Store, AnErasedBlocksSlotIsNotReusedWhileItIsRead) {
@@ -162,12 +163,12 @@ TEST(Store, AnErasedBlocksSlotIsNotReusedWhileItIsRead) {
                 const BlockId next = blockId(n + 1);
                 const Buffer data = bytesOf(n + 1, 1u << 20);
                 std::vector<u64> sums = sumsOf(next, data, 0, 1u << 20);
-                const auto written = co_await store.write(next, sumOf(next, data), data, sums, 1);
+                const auto written = co_await store.writer().write(next, sumOf(next, data), data, sums, 1);
                 co_await group.all();
                 co_return good&& written;
             }
             static Task<> readIt(Store& store, u32 n, bool& good) {
-                const auto r = co_await store.read(blockId(n), 0, 1u << 20);
+                const auto r = co_await store.reader().read(blockId(n), 0, 1u << 20);
                 good = r && firstBadPage(blockId(n), 0, r->data.data(), r->sums) == r->sums.size();
                 co_return Ok{};
             }
@@ -192,7 +193,7 @@ TEST(Store, ManyBlocksShareTheirSyncs) {
             const u32 length = n % 3 == 0 ? 8192 : 128u << 10;
             const Buffer data = bytesOf(n, length);
             std::vector<u64> sums = sumsOf(blockId(n), data, 0, length);
-            const auto r = co_await store.write(blockId(n), sumOf(blockId(n), data), data, sums, 1);
+            const auto r = co_await store.writer().write(blockId(n), sumOf(blockId(n), data), data, sums, 1);
             good += r.has_value();
             co_return Ok{};
         }
@@ -206,12 +207,12 @@ TEST(Store, AskedAboutUntilItsFateIsKnown) {
     {
         World w(folder.path);
         for (u32 n = 0; n < 4; n++) ASSERT_TRUE(w.write(n, 4096));
-        EXPECT_TRUE(w.store->toAsk(kHour, kHour, 10).empty());
-        EXPECT_EQ(w.store->toAsk(0, kHour, 10).size(), 4u);
-        EXPECT_TRUE(w.store->toAsk(0, kHour, 10).empty()); // asked: not again for an hour
-        EXPECT_EQ(w.store->toAsk(0, 0, 2).size(), 2u);
-        ASSERT_TRUE(runBlocking(*w.ring, w.store->settle({blockId(0), blockId(1)})));
-        EXPECT_EQ(w.store->toAsk(0, 0, 10).size(), 2u);
+        EXPECT_TRUE(w.store->unsettled().toAsk(kHour, kHour, 10).empty());
+        EXPECT_EQ(w.store->unsettled().toAsk(0, kHour, 10).size(), 4u);
+        EXPECT_TRUE(w.store->unsettled().toAsk(0, kHour, 10).empty()); // asked: not again for an hour
+        EXPECT_EQ(w.store->unsettled().toAsk(0, 0, 2).size(), 2u);
+        ASSERT_TRUE(runBlocking(*w.ring, w.store->unsettled().settle({blockId(0), blockId(1)})));
+        EXPECT_EQ(w.store->unsettled().toAsk(0, 0, 10).size(), 2u);
     }
     World again(folder.path);
     EXPECT_EQ(again.info().unsettled, 2u);
@@ -234,9 +235,9 @@ TEST(Store, ABitThatRotsIsFoundAndItsPageAnsweredAsCorrupt) {
         f.put(c);
     }
     World w(folder.path);
-    EXPECT_FALSE(*runBlocking(*w.ring, w.store->verify(blockId(1))));
-    EXPECT_EQ(runBlocking(*w.ring, w.store->read(blockId(1), 70'000 / kPage * kPage, kPage)).code(), Code::Corrupt);
-    EXPECT_TRUE(runBlocking(*w.ring, w.store->read(blockId(1), 0, kPage))) << "whoever needs the rest can have it";
+    EXPECT_FALSE(*runBlocking(*w.ring, w.store->reader().verify(blockId(1))));
+    EXPECT_EQ(runBlocking(*w.ring, w.store->reader().read(blockId(1), 70'000 / kPage * kPage, kPage)).code(), Code::Corrupt);
+    EXPECT_TRUE(runBlocking(*w.ring, w.store->reader().read(blockId(1), 0, kPage))) << "whoever needs the rest can have it";
     EXPECT_EQ(w.info().bad, 1u);
 }
 
@@ -271,7 +272,7 @@ TEST(Store, KilledAtAnyMomentItKeepsWholeBlocksOrNone) {
         World w(folder.path);
         for (u32 n = last >= 19 ? last - 19 : 0; n <= last; n++)
             ASSERT_EQ(w.check(n, lengthOf(n)), "") << "block " << n << " of " << last;
-        auto all = runBlocking(*w.ring, w.store->list(BlockId{}, 4096));
+        auto all = runBlocking(*w.ring, w.store->index().list(BlockId{}, 4096));
         ASSERT_TRUE(all);
         EXPECT_LE(all->size(), 22u);
         for (const auto& b : *all) ASSERT_EQ(w.check(b.id.n, b.length), "");
@@ -309,7 +310,10 @@ TEST(Disk, KeepsItsIdentity) {
         auto disk = Disk::open(folder.path, kCluster);
         ASSERT_TRUE(disk);
         uuid = disk->info().uuid;
-        ASSERT_TRUE(disk->setIdentity(BlockServiceId{9}, Incarnation{2}));
+        DiskFormat format = disk->info();
+        format.service = BlockServiceId{9};
+        format.incarnation = Incarnation{2};
+        ASSERT_TRUE(disk->write(format));
     }
     auto disk = Disk::open(folder.path, kCluster);
     ASSERT_TRUE(disk);
@@ -326,14 +330,16 @@ TEST(Disk, OpensEveryFormatSinceTheFirstReleaseAndKeepsItsNumberUntilItIsRaised)
         auto disk = Disk::open(folder.path, kCluster);
         ASSERT_TRUE(disk) << disk.error().message();
         EXPECT_EQ(disk->info().version, std::max(kOldestLevel, level - 1)) << "the disk is new, or was raised before";
-        ASSERT_TRUE(disk->raiseFormat(level));
-        ASSERT_TRUE(disk->setIdentity(BlockServiceId{9}, Incarnation{level}));
-        ASSERT_TRUE(disk->raiseFormat(kOldestLevel));
+        DiskFormat format = disk->info();
+        format.version = level;
+        ASSERT_TRUE(disk->write(format));
     }
     auto disk = Disk::open(folder.path, kCluster);
     ASSERT_TRUE(disk) << disk.error().message();
     EXPECT_EQ(disk->info().version, kLevel);
-    EXPECT_FALSE(disk->raiseFormat(kLevel + 1)) << "this process could not open it again";
+    DiskFormat future = disk->info();
+    future.version++;
+    EXPECT_FALSE(disk->write(future)) << "this process could not open it again";
 }
 
 TEST(Disk, AFolderWithOtherThingsIsNotFormattedAndAFutureFormatIsRefused) {

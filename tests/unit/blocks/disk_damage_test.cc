@@ -55,7 +55,7 @@ TEST(DamagedDisk, AFlippedBitInTheIndexLogCostsAtMostOneBlock) {
         {
             World w(folder.path);
             EXPECT_GE(readableBlocks(w), kBlocks - 1) << at;
-            EXPECT_NE(w.store->damage(), "") << at;
+            EXPECT_NE(w.store->health().damage(), "") << at;
             EXPECT_EQ(w.write(kBlocks + 1, 4096).code(), Code::ReadOnly) << at;
             EXPECT_FALSE(runBlocking(*w.ring, w.store->erase({blockId(1)}))) << at;
         }
@@ -63,7 +63,7 @@ TEST(DamagedDisk, AFlippedBitInTheIndexLogCostsAtMostOneBlock) {
         flipBit(log, at, static_cast<int>(i % 8));
     }
     World whole(folder.path);
-    EXPECT_EQ(whole.store->damage(), "");
+    EXPECT_EQ(whole.store->health().damage(), "");
     EXPECT_EQ(readableBlocks(whole), kBlocks);
 }
 
@@ -82,10 +82,10 @@ TEST(DamagedDisk, AWriteThatACrashCutOffIsNoDamage) {
         if (zeros) std::filesystem::resize_file(log, size);
         for (int start = 0; start < 2; start++) {
             World w(folder.path);
-            EXPECT_EQ(w.store->damage(), "");
+            EXPECT_EQ(w.store->health().damage(), "");
             EXPECT_EQ(readableBlocks(w), kBlocks);
             EXPECT_EQ(w.check(99, 4096), "");
-            EXPECT_FALSE(w.store->find(blockId(kBlocks)));
+            EXPECT_FALSE(w.store->catalog().find(blockId(kBlocks)));
             EXPECT_TRUE(w.write(100 + static_cast<u32>(start), 4096));
         }
     }
@@ -102,7 +102,7 @@ TEST(DamagedDisk, ALogThatWasNotRemovedInTimeIsNoDamage) {
     }
     std::filesystem::rename(aside, log);
     World w(folder.path);
-    EXPECT_EQ(w.store->damage(), "");
+    EXPECT_EQ(w.store->health().damage(), "");
     EXPECT_EQ(readableBlocks(w), kBlocks);
 }
 
@@ -113,19 +113,19 @@ TEST(DamagedDisk, AMissingOrShortSegmentFileCostsOnlyItsOwnBlocks) {
     std::filesystem::rename(segment, aside);
     {
         World w(folder.path);
-        EXPECT_NE(w.store->damage().find(segment), std::string::npos) << w.store->damage();
+        EXPECT_NE(w.store->health().damage().find(segment), std::string::npos) << w.store->health().damage();
         EXPECT_EQ(readableBlocks(w), kBlocks * 2 / 3);
         EXPECT_EQ(w.info().bad, kBlocks / 3);
     }
     std::filesystem::rename(aside, segment);
     {
         World w(folder.path);
-        EXPECT_EQ(w.store->damage(), "");
+        EXPECT_EQ(w.store->health().damage(), "");
         EXPECT_EQ(readableBlocks(w), kBlocks);
     }
     std::filesystem::resize_file(segment, 1u << 16);
     World w(folder.path);
-    EXPECT_NE(w.store->damage(), "");
+    EXPECT_NE(w.store->health().damage(), "");
     EXPECT_GE(readableBlocks(w), kBlocks * 2 / 3);
 }
 
@@ -139,7 +139,7 @@ TEST(DamagedDisk, AnIndexThatLostItsFilesIsNotMadeAnewAndNothingIsRemoved) {
         const auto before = filesOf(folder.path);
         {
             World w(folder.path, 0, kCapacity, false);
-            EXPECT_TRUE(!w.started || !w.store->damage().empty()) << name;
+            EXPECT_TRUE(!w.started || !w.store->health().damage().empty()) << name;
         }
         EXPECT_EQ(filesOf(folder.path), before) << name;
     }
@@ -168,7 +168,7 @@ TEST(UnreadableBlock, IsNotMarkedBadForOneErrorAndNotForeverForMany) {
     World w(folder.path);
     ASSERT_TRUE(w.write(1, kLength));
     const std::string segment = folder.path + "/segments/000001";
-    const auto read = [&] { return runBlocking(*w.ring, w.store->read(blockId(1), 0, kLength)).code(); };
+    const auto read = [&] { return runBlocking(*w.ring, w.store->reader().read(blockId(1), 0, kLength)).code(); };
     {
         Unreadable once(segment);
         EXPECT_EQ(read(), Code::Busy);
@@ -183,9 +183,9 @@ TEST(UnreadableBlock, IsNotMarkedBadForOneErrorAndNotForeverForMany) {
     EXPECT_EQ(w.info().bad, 1u);
     longer.mend();
     EXPECT_EQ(w.check(1, kLength), ""); // whoever needs it gets it, mark or not
-    EXPECT_TRUE(*runBlocking(*w.ring, w.store->verify(blockId(1))));
+    EXPECT_TRUE(*runBlocking(*w.ring, w.store->reader().verify(blockId(1))));
     EXPECT_EQ(w.info().bad, 0u);
-    EXPECT_FALSE(w.store->readOnly());
+    EXPECT_FALSE(w.store->health().readOnly());
 }
 
 // A read-ahead of the block's other pieces must neither save it from its mark nor count against the disk each time.
@@ -194,7 +194,7 @@ TEST(UnreadableBlock, OnePageThatCannotBeReadCostsItsBlockAndNotTheDisk) {
     constexpr u32 kLength = 2 * kMaxPiece;
     World w(folder.path);
     ASSERT_TRUE(w.write(1, kLength));
-    const auto read = [&](u32 offset) { return runBlocking(*w.ring, w.store->read(blockId(1), offset, kPage)).code(); };
+    const auto read = [&](u32 offset) { return runBlocking(*w.ring, w.store->reader().read(blockId(1), offset, kPage)).code(); };
     ASSERT_EQ(read(0), Code::Ok); // its sums are known
     Unreadable end(folder.path + "/segments/000001", kMaxPiece);
     while (read(kLength - kPage) == Code::Busy) {
@@ -204,7 +204,7 @@ TEST(UnreadableBlock, OnePageThatCannotBeReadCostsItsBlockAndNotTheDisk) {
     EXPECT_EQ(read(kLength - kPage), Code::Corrupt);
     EXPECT_EQ(w.info().bad, 1u);
     EXPECT_EQ(w.info().errors, 1u);
-    EXPECT_FALSE(w.store->readOnly());
+    EXPECT_FALSE(w.store->health().readOnly());
 }
 
 // As a file system leaves it that brings removed files back after a power cut.
@@ -215,15 +215,16 @@ TEST(DamagedDisk, SegmentFilesThatTheIndexDoesNotKnowStayAndTheDiskServes) {
     for (const std::string name : {"000090", "000091"}) std::filesystem::copy_file(segments + "000001", segments + name);
     {
         World w(folder.path);
-        EXPECT_EQ(w.store->damage(), "");
-        EXPECT_NE(w.store->notice().find("to free space (000090 000091)"), std::string::npos) << w.store->notice();
+        EXPECT_EQ(w.store->health().damage(), "");
+        EXPECT_NE(w.store->health().notice().find("to free space (000090 000091)"), std::string::npos)
+            << w.store->health().notice();
         EXPECT_TRUE(w.write(kBlocks, 65536));
         EXPECT_EQ(readableBlocks(w), kBlocks);
         EXPECT_TRUE(std::filesystem::exists(segments + "000090") && std::filesystem::exists(segments + "000091"));
     }
     std::filesystem::remove(segments + "000090");
     World w(folder.path);
-    EXPECT_EQ(w.store->notice(), "");
+    EXPECT_EQ(w.store->health().notice(), "");
     EXPECT_FALSE(std::filesystem::exists(segments + "000091")) << "one is what a crash leaves";
 }
 

@@ -50,7 +50,7 @@ inline u64 sumOf(const BlockId& id, const Buffer& data) {
 // A store on a ring of its own; calls block.
 struct World {
     explicit World(const std::string& dir, u64 ahead = 0, u64 capacity = kCapacity, bool must_start = true)
-        : ring(Ring::makeOrExit()), pieces(kMaxPiece, 8) {
+        : ring(Ring::makeOrExit()) {
         StoreOptions o;
         o.capacity = capacity;
         o.segment = segmentBytesFor(capacity);
@@ -60,7 +60,7 @@ struct World {
         o.quiet_ns = 50 * kMillisecond;
         o.compact_ns = 100 * kMillisecond;
         o.new_disk = !std::filesystem::exists(dir + "/index");
-        store = std::make_unique<Store>(*ring, dir, o, pieces);
+        store = std::make_unique<Store>(*ring, dir, o);
         const auto begun = store->start();
         started = begun.has_value();
         if (!started) trouble = begun.error().message();
@@ -68,17 +68,17 @@ struct World {
     }
     ~World() { runBlocking(*ring, store->stop()); }
 
-    Result<Store::Stored> write(u32 n, u32 length) {
+    Result<Stored> write(u32 n, u32 length) {
         const BlockId id = blockId(n);
         const Buffer data = bytesOf(n, length);
-        auto opened = runBlocking(*ring, store->open(id, length, 1));
+        auto opened = runBlocking(*ring, store->writer().open(id, length, 1));
         if (!opened) return opened.error();
         for (u32 at = 0; !*opened && at < length; at += kMaxPiece) {
             const u32 some = std::min(kMaxPiece, length - at);
-            auto r = runBlocking(*ring, store->piece(id, at, data.slice(at, some), sumsOf(id, data, at, some)));
+            auto r = runBlocking(*ring, store->writer().piece(id, at, data.slice(at, some), sumsOf(id, data, at, some)));
             if (!r) return r.error();
         }
-        return runBlocking(*ring, store->finish(id, length, sumOf(id, data)));
+        return runBlocking(*ring, store->writer().finish(id, length, sumOf(id, data)));
     }
     // Empty: it reads back as written. Else why not.
     std::string check(u32 n, u32 length) {
@@ -86,7 +86,7 @@ struct World {
         const Buffer data = bytesOf(n, length);
         for (u32 at = 0; at < length; at += kMaxPiece) {
             const u32 some = std::min(kMaxPiece, length - at);
-            auto r = runBlocking(*ring, store->read(id, at, some));
+            auto r = runBlocking(*ring, store->reader().read(id, at, some));
             if (!r) return r.error().message();
             if (firstBadPage(id, at / kPage, r->data.data(), r->sums) != r->sums.size()) return "sums do not fit the bytes";
             if (std::memcmp(r->data.data(), data.data() + at, some) != 0) return "other bytes";
@@ -100,7 +100,6 @@ struct World {
     }
 
     std::unique_ptr<Ring> ring;
-    BufferPool pieces;
     std::unique_ptr<Store> store;
     bool started = false;
     std::string trouble; // why it did not start

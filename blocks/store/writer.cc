@@ -1,29 +1,21 @@
-#include <algorithm>
-#include <cstring>
-#include "blocks/store/store.h"
-#include "core/base/log.h"
+#include "blocks/store/writer.h"
 
 namespace skua::blocks {
-namespace {
 
-std::string nameOf(const BlockId& id) {
-    return "block " + std::to_string(id.content.value) + "." + std::to_string(id.reservation.value) + "." + std::to_string(id.n);
-}
+namespace {
 
 bool aligned(const Buffer& b) { return reinterpret_cast<std::uintptr_t>(b.data()) % kPage == 0; }
 
+Error notOpen(const BlockId& id) { return {Code::NotFound, nameOf(id) + " is not open here (any more): open it again"}; }
+
 } // namespace
 
-Error Store::notOpen(const BlockId& id) const {
-    return Error(Code::NotFound, nameOf(id) + " is not open here (any more): open it again");
-}
-
-Task<Result<bool>> Store::open(BlockId id, u32 most, u64 owner) {
+Task<Result<bool>> BlockWriter::open(BlockId id, u32 most, u64 owner) {
     if (most == 0 || most > kMaxBlock) co_return Error(Code::Invalid, nameOf(id) + ": a block has 1 byte to 16 MiB");
     if (id.content.none() || !id.content.wellFormed()) co_return Error(Code::Invalid, "a block of no content");
     // A writer that comes again begins anew; one that is being finished is waited for.
     for (;;) {
-        if (blocks_.contains(id)) co_return true;
+        if (catalog_.find(id)) co_return true;
         const auto it = open_.find(id);
         if (it == open_.end()) break;
         const WritingPtr before = it->second;
@@ -34,7 +26,7 @@ Task<Result<bool>> Store::open(BlockId id, u32 most, u64 owner) {
         auto finished = before->finished.wait();
         (void)co_await finished;
     }
-    if (readOnly_) co_return Error(Code::ReadOnly, dir_ + " takes no blocks: it had I/O errors");
+    if (health_.readOnly()) co_return Error(Code::ReadOnly, dir_ + " takes no blocks: it had I/O errors");
     if (stopping_.isSet()) co_return Error(Code::Unavailable, "stopping");
     if (open_.size() >= options_.max_open || owners_[owner] >= options_.max_open_per_owner)
         co_return Error(Code::Busy, dir_ + ": too many blocks are being written");
@@ -43,15 +35,16 @@ Task<Result<bool>> Store::open(BlockId id, u32 most, u64 owner) {
     w->heard = ring_.now();
     open_[id] = w;
     owners_[owner]++;
-    if (fitsIntoIndex(whole)) {
+    traffic_.users++;
+    if (space_.fitsIntoIndex(whole)) {
         w->small = Buffer::allocate(whole);
     } else {
-        const auto place = co_await takeSlot(whole);
+        const auto place = co_await space_.takeSlot(whole);
         if (!place) {
             leave(w);
             co_return place.error();
         }
-        const auto file = co_await fileToChange(place->segment);
+        const auto file = co_await files_.openToChange(place->segment);
         w->place = *place;
         if (w->dropped) {
             giveBack(*w);
@@ -67,8 +60,8 @@ Task<Result<bool>> Store::open(BlockId id, u32 most, u64 owner) {
     co_return false;
 }
 
-Task<Result<>> Store::piece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums) {
-    if (blocks_.contains(id)) co_return Ok{}; // finished before: FinishBlock compares
+Task<Result<>> BlockWriter::piece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums) {
+    if (catalog_.find(id)) co_return Ok{}; // finished before: FinishBlock compares
     const auto it = open_.find(id);
     if (it == open_.end() || !it->second->ready || it->second->finishing) co_return notOpen(id);
     const WritingPtr w = it->second;
@@ -90,7 +83,7 @@ Task<Result<>> Store::piece(BlockId id, u32 offset, Buffer data, std::vector<u64
         if (!same) co_return Error(Code::Invalid, nameOf(id) + ": pages come twice, with other bytes");
         co_return Ok{};
     }
-    if (waiting_ >= options_.max_waiting) co_return Error(Code::Busy, dir_ + ": too many pieces wait for the disk");
+    if (traffic_.waiting >= options_.max_waiting) co_return Error(Code::Busy, dir_ + ": too many pieces wait for the disk");
     w->summer.add(first, sums);
     for (std::size_t i = 0; i < sums.size(); i++) w->have[first + i] = true;
     w->pages += static_cast<u32>(sums.size());
@@ -99,33 +92,22 @@ Task<Result<>> Store::piece(BlockId id, u32 offset, Buffer data, std::vector<u64
         co_return Ok{};
     }
     w->under_way++;
-    waiting_++;
+    traffic_.waiting++;
     co_await writes_.acquire();
-    waiting_--;
+    traffic_.waiting--;
     tasks_.spawn(writeTo(w, std::move(data), offset)); // it releases the permit
     co_return Ok{};
 }
 
 // Data or sums of a block, to its slot. Counted in w->under_way before.
-Task<> Store::writeTo(WritingPtr w, Buffer data, u32 offset) {
-    lastUse_ = ring_.now();
-    if (!aligned(data)) { // from a transport that does not align: O_DIRECT needs it
-        Buffer copy = Buffer::allocate(data.size());
-        std::memcpy(copy.data(), data.data(), data.size());
-        data = copy;
-    }
-    const u64 at = slots_.offsetOf(*w->place) + offset;
-    for (std::size_t done = 0; done < data.size();) {
-        const auto n = co_await io_.write(w->file->fd, data.data() + done, data.size() - done, at + done);
-        if (!n || *n <= 0) {
-            w->trouble = n ? Error(Code::NoSpace, "a short write") : n.error();
-            if (w->trouble.code != Code::NoSpace) noteTrouble("write failed", w->trouble);
-            break;
-        }
-        done += static_cast<std::size_t>(*n);
-    }
-    lastUse_ = ring_.now();
-    writtenBytes_ += data.size();
+Task<> BlockWriter::writeTo(WritingPtr w, Buffer data, u32 offset) {
+    traffic_.last_use = ring_.now();
+    if (!aligned(data)) data = Buffer::copyOf(data.view()); // from a transport that does not align: O_DIRECT needs it
+    const auto done = co_await files_.write(*w->file, data.span(), space_.offsetOf(*w->place) + offset);
+    if (!done) w->trouble = done.error();
+    if (!done && done.code() != Code::NoSpace) health_.noteTrouble("write failed", done.error());
+    traffic_.last_use = ring_.now();
+    traffic_.written_bytes += data.size();
     writes_.release();
     if (--w->under_way == 0) {
         w->idle.pulse();
@@ -134,12 +116,11 @@ Task<> Store::writeTo(WritingPtr w, Buffer data, u32 offset) {
     co_return Ok{};
 }
 
-Task<Result<Store::Stored>> Store::finish(BlockId id, u32 length, u64 sum) {
+Task<Result<Stored>> BlockWriter::finish(BlockId id, u32 length, u64 sum) {
     WritingPtr w;
     for (;;) {
-        if (const auto there = blocks_.find(id); there != blocks_.end()) {
-            const Stored stored{there->second.length, there->second.sum};
-            if (stored.length == length && stored.sum == sum) co_return stored;
+        if (const BlockRow* there = catalog_.find(id)) {
+            if (there->length == length && there->sum == sum) co_return Stored{length, sum};
             co_return Error(Code::Exists, nameOf(id) + " is here with other bytes");
         }
         const auto it = open_.find(id);
@@ -158,18 +139,18 @@ Task<Result<Store::Stored>> Store::finish(BlockId id, u32 length, u64 sum) {
         co_return Error(Code::Corrupt, nameOf(id) + ": its pages do not give its sum");
     }
     w->finishing = true;
-    const auto done = co_await makeDurable(w, length, sum);
+    const Place place = w->place.value_or(Place{});
+    const BlockRow row{place.segment, place.slot, length, sum, false};
+    const auto done = co_await makeDurable(w, row);
     if (done) {
-        blocks_[id] = Entry{w->place.value_or(Place{}), length, sum, false};
-        usedBytes_ += length;
-        if (!w->place) smallBytes_ += smallBytesOf(length);
-        if (unsettled_.emplace(id, Asked{ring_.now(), false, 0, {}}).second) askQueue_.push_back(id);
+        catalog_.add(id, row);
+        unsettled_.add(id);
         if (w->place) {
-            slots_.shrink(*w->place, storedBytes(length));
+            space_.shrink(place, length);
             auto sums = std::make_shared<Sums>();
             sums->all = w->summer.pageSums();
             sums->there.set();
-            remember(id, std::move(sums));
+            sums_.remember(id, std::move(sums));
         }
         w->place.reset(); // the block's now
     } else {
@@ -181,11 +162,9 @@ Task<Result<Store::Stored>> Store::finish(BlockId id, u32 length, u64 sum) {
     co_return Stored{length, sum};
 }
 
-Task<Result<>> Store::makeDurable(WritingPtr w, u32 length, u64 sum) {
+Task<Result<>> BlockWriter::makeDurable(WritingPtr w, BlockRow row) {
     const std::vector<u64> sums = w->summer.pageSums();
-    BlockRow row;
-    row.length = length;
-    row.sum = sum;
+    const u32 length = row.length;
     std::vector<IndexChange> changes;
     if (w->place) {
         // The sums go out beside the last pieces; then one sync for all.
@@ -200,52 +179,19 @@ Task<Result<>> Store::makeDurable(WritingPtr w, u32 length, u64 sum) {
             (void)co_await idle;
         }
         if (w->trouble.code != Code::Ok) co_return w->trouble;
-        CO_TRY_OK(co_await sync(w->file));
-        row.segment = w->place->segment;
-        row.slot = w->place->slot;
+        CO_TRY_OK(co_await files_.sync(w->file));
     } else {
         std::string value(w->small.view().substr(0, length));
         value.append(reinterpret_cast<const char*>(sums.data()), sums.size() * sizeof(u64));
         changes.push_back({smallKey(w->id), std::move(value), true});
-        writtenBytes_ += length;
+        traffic_.written_bytes += length;
     }
     changes.push_back({blockKey(kBlockTable, w->id), wire::encode(row), false});
     changes.push_back({blockKey(kUnsettledTable, w->id), std::string(), false});
-    const auto done = co_await commit(std::move(changes));
-    co_return done;
+    co_return co_await index_.commit(std::move(changes));
 }
 
-// Everything written to the segment before this call is durable when it returns. Callers share syncs: one
-// that began before the call does not count, the next one serves all that wait.
-Task<Result<>> Store::sync(FilePtr file) {
-    SegmentFile& f = *file;
-    const u64 mine = f.begun + 1;
-    while (f.ended < mine && !f.broken) {
-        if (f.syncing) {
-            auto other = f.synced.wait();
-            (void)co_await other;
-            continue;
-        }
-        f.syncing = true;
-        const u64 number = ++f.begun;
-        const auto done = co_await io_.sync(f.fd);
-        f.syncing = false;
-        if (done) {
-            f.ended = number;
-        } else {
-            // What the kernel still had of it may be gone, and it tells only once: nothing in it is trusted to
-            // become durable any more.
-            f.broken = true;
-            noteTrouble("sync failed", done.error());
-            becomeReadOnly("a sync failed");
-        }
-        f.synced.pulse();
-    }
-    if (f.broken) co_return Error(Code::Io, dir_ + ": a sync failed");
-    co_return Ok{};
-}
-
-Task<Result<Store::Stored>> Store::write(BlockId id, u64 sum, Buffer data, std::vector<u64> sums, u64 owner) {
+Task<Result<Stored>> BlockWriter::write(BlockId id, u64 sum, Buffer data, std::vector<u64> sums, u64 owner) {
     const u32 length = static_cast<u32>(data.size());
     if (length == 0 || length > kMaxPiece) co_return Error(Code::Invalid, nameOf(id) + ": one piece has 1 byte to 1 MiB");
     CO_TRY(const bool whole, co_await open(id, length, owner));
@@ -256,27 +202,37 @@ Task<Result<Store::Stored>> Store::write(BlockId id, u64 sum, Buffer data, std::
             co_return taken.error();
         }
     }
-    const auto done = co_await finish(id, length, sum);
-    co_return done;
+    co_return co_await finish(id, length, sum);
 }
 
-void Store::drop(BlockId id) {
+void BlockWriter::drop(BlockId id) {
     const auto it = open_.find(id);
-    if (it == open_.end() || it->second->finishing) return;
-    leave(it->second);
+    if (it != open_.end() && !it->second->finishing) leave(it->second);
 }
 
-void Store::leave(WritingPtr w) {
-    if (const auto it = open_.find(w->id); it != open_.end() && it->second == w) open_.erase(it);
+void BlockWriter::dropAbandoned() {
+    const u64 now = ring_.now().value;
+    std::vector<WritingPtr> abandoned;
+    for (const auto& [id, w] : open_)
+        if (!w->finishing && (stopping_.isSet() || (w->ready && w->heard.value + options_.expire_ns < now)))
+            abandoned.push_back(w);
+    for (const auto& w : abandoned) leave(w);
+}
+
+void BlockWriter::leave(WritingPtr w) {
+    if (const auto it = open_.find(w->id); it != open_.end() && it->second == w) {
+        open_.erase(it);
+        traffic_.users--;
+    }
     if (w->dropped) return;
     w->dropped = true;
     if (const auto it = owners_.find(w->owner); it != owners_.end() && --it->second == 0) owners_.erase(it);
     if (w->under_way == 0) giveBack(*w);
 }
 
-void Store::giveBack(Writing& w) {
+void BlockWriter::giveBack(Writing& w) {
     if (!w.place) return;
-    slots_.release(*w.place);
+    space_.giveBack(*w.place);
     w.place.reset();
 }
 

@@ -1,0 +1,70 @@
+// SegmentFiles: the files in which the slots of a disk lie. It makes, opens, reads, writes, syncs and removes them.
+//
+// A disk has tens of thousands of them, so only those that were used last keep a descriptor. A file stays open while a
+// SegmentFilePtr refers to it. A block that is being written holds one until its sync has ended, because the kernel may forget a
+// write error of a file that nobody has open. part.h has the owner and the thread.
+#pragma once
+
+#include <fmt/format.h>
+#include "blocks/store/health.h"
+#include "blocks/store/slots.h"
+
+namespace skua::blocks {
+
+// The Error for an errno of a call on that file.
+Error fileError(const std::string& path, int error);
+
+// An open file. Only SegmentFiles looks inside.
+struct SegmentFile {
+    int fd = -1;
+    Event opened; // fd or trouble is set
+    Error trouble;
+    u64 used = 0; // fileUses_ at its last use
+    bool syncing = false, broken = false;
+    u64 begun = 0, ended = 0; // syncs
+    Event synced;
+    ~SegmentFile();
+};
+using SegmentFilePtr = std::shared_ptr<SegmentFile>;
+
+class SegmentFiles : StorePart {
+public:
+    SegmentFiles(Context& context, Health& health) : StorePart(context), health_(health) {}
+    ~SegmentFiles();
+
+    // These three block, and are called in this order before all others.
+    Result<> prepare();
+    Result<std::optional<u64>> load(u32 segment); // the space that its file occupies; none: the file is lost
+    Result<> removeUnused(const std::map<u32, bool>& known);
+
+    std::string path(u32 segment) const { return fmt::format("{}/segments/{:06}", dir_, segment); }
+    // The caller keeps the segment from being removed. Unavailable: the process has no descriptor left.
+    Task<Result<SegmentFilePtr>> open(u32 segment);
+    Task<Result<SegmentFilePtr>> openToChange(u32 segment); // a failure counts against the disk
+    // These two transfer all bytes, or fail. The bytes and `at` are aligned to pages.
+    Task<Result<>> read(const SegmentFile& file, std::span<u8> into, u64 at);
+    Task<Result<>> write(const SegmentFile& file, std::span<const u8> bytes, u64 at);
+    Task<Result<>> sync(SegmentFilePtr file);
+
+    // Makes a durable, sparse file with a new number. Returns the number, and the space that the file occupies.
+    Task<Result<std::pair<u32, u64>>> make();
+    // Calls fallocate() for each range, if the file system has `needed` bytes left. Returns errno or 0, and the space that the
+    // file occupies afterwards.
+    Task<std::pair<int, u64>> changeAllocation(const SegmentFile& file, int mode, const std::vector<Slots::Range>& ranges,
+                                               u64 needed);
+    Task<> remove(u32 segment); // nothing may be under way on it
+
+private:
+    Result<int> openBlocking(u32 segment) const;
+    std::vector<int> takeSurplusFiles();
+    int takeDescriptor(u32 segment); // the caller closes it; -1: the file is not open
+
+    Health& health_;
+    int folder_ = -1;
+    bool direct_ = true;
+    std::map<u32, SegmentFilePtr> files_; // open, or being opened
+    u64 fileUses_ = 0;
+    u32 lastSegment_ = 0;
+};
+
+} // namespace skua::blocks

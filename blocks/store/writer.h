@@ -1,0 +1,87 @@
+// BlockWriter: takes new blocks piece by piece, and publishes them. It owns the blocks that are open.
+//
+//                 open()              piece()...            finish()
+//   nothing ------------> being written ------> ... ------------------> published
+//                             | drop(), a minute of silence,               | Store::erase(): durable, and
+//                             v a sum that does not fit                    v the last read of it is over
+//                         nothing; the slot is free                    nothing; the slot is free
+//
+// finish() writes the page sums, syncs data and sums (one fdatasync for several blocks), then commits the
+// row to the index (one synced batch for several blocks): the row is the publication. A crash at any
+// moment leaves a whole block or a free slot. The errors are those of messages.h. part.h has the owner and the thread.
+#pragma once
+
+#include "blocks/store/space.h"
+#include "blocks/store/sums_cache.h"
+#include "blocks/store/unsettled.h"
+#include "core/async/buffer.h"
+
+namespace skua::blocks {
+
+struct Stored {
+    u32 length = 0;
+    u64 sum = 0;
+};
+
+class BlockWriter : StorePart {
+public:
+    BlockWriter(Context& context, Health& health, IndexQueue& index, SegmentFiles& files, Catalog& catalog, Space& space,
+                SumsCache& sums, Unsettled& unsettled)
+        : StorePart(context),
+          health_(health),
+          index_(index),
+          files_(files),
+          catalog_(catalog),
+          space_(space),
+          sums_(sums),
+          unsettled_(unsettled) {}
+
+    Task<Result<bool>> open(BlockId id, u32 most, u64 owner); // true: it is here, whole
+    Task<Result<>> piece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums);
+    Task<Result<Stored>> finish(BlockId id, u32 length, u64 sum);
+    Task<Result<Stored>> write(BlockId id, u64 sum, Buffer data, std::vector<u64> sums, u64 owner);
+    void drop(BlockId id);
+    // Drops the blocks that nothing was heard of for expire_ns; once the store stops, all that are not being finished.
+    void dropAbandoned();
+    std::size_t openBlocks() const { return open_.size(); }
+
+private:
+    struct Writing {
+        Writing(const BlockId& i, u32 m, u64 o) : id(i), most(m), owner(o), summer(i), have(m / kPage) {}
+        const BlockId id;
+        const u32 most;
+        const u64 owner;
+        std::optional<Place> place;
+        SegmentFilePtr file; // of the place
+        bool ready = false;  // has its room
+        Buffer small;
+        BlockSummer summer;
+        std::vector<bool> have; // pages
+        u32 pages = 0;          // how many
+        u32 under_way = 0;
+        Event idle; // under_way became 0
+        bool dropped = false, finishing = false;
+        Event finished;
+        Error trouble;
+        Monotonic heard;
+    };
+    using WritingPtr = std::shared_ptr<Writing>;
+
+    Task<> writeTo(WritingPtr w, Buffer data, u32 offset);
+    Task<Result<>> makeDurable(WritingPtr w, BlockRow row);
+    void leave(WritingPtr w); // forget it; its room is free once nothing is under way
+    void giveBack(Writing& w);
+
+    Health& health_;
+    IndexQueue& index_;
+    SegmentFiles& files_;
+    Catalog& catalog_;
+    Space& space_;
+    SumsCache& sums_;
+    Unsettled& unsettled_;
+    Semaphore writes_{options_.max_writes};
+    std::unordered_map<BlockId, WritingPtr, IdHash> open_;
+    std::map<u64, u32> owners_; // open blocks of each
+};
+
+} // namespace skua::blocks
