@@ -10,6 +10,7 @@
 #include <algorithm>
 #include "client/admin/endangered.h"
 #include "client/admin/upgrade.h"
+#include "core/base/features.h"
 
 namespace skua::admin {
 
