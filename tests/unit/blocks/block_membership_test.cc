@@ -40,6 +40,8 @@ public:
         } else {
             shard::Request r;
             CHECK(wire::decode(request.body.value, r));
+            if (const auto* ask = std::get_if<shard::ServiceContents>(&r); ask && contents_ns.contains(ask->service))
+                co_await sleepFor(clock_, contents_ns[ask->service]);
             std::visit([&](auto& op) { reply.body.value = shardAnswers(op, reply.error); }, r);
         }
         net::Message out;
@@ -53,7 +55,8 @@ public:
     std::size_t beating = 0; // disks in the last one
     u64 refused = 0;         // the uuid of a disk
     std::vector<BlockId> garbage, done, referenced, dead, asked, bad;
-    SpanRecord span; // the shard's only one
+    SpanRecord span;                           // the shard's only one
+    std::map<BlockServiceId, u64> contents_ns; // how long it takes to list the contents of a disk
     Incarnation incarnation{3};
     registry::DiskState state = registry::DiskState::kUp;
     u64 version = 1;
@@ -559,8 +562,10 @@ TEST_F(MembershipTest, ABlockThatOneDiskLacksDoesNotMakeAnotherAskAboutAllOfIts)
         ASSERT_TRUE(runBlocking(*ring, store.unsettled().settle({blockId(n)})));
     }
     cluster.span.blocks.push_back({blockId(2), kDisk, 0, false});
+    // The first disk finds the loss while the second one waits for its answer.
+    cluster.contents_ns = {{kDisk, 300 * kMillisecond}, {{kDisk.value + 1}, 400 * kMillisecond}};
     join(0, 14 * kDay);
-    ASSERT_TRUE(soon([&] { return std::ranges::count(cluster.asked, blockId(0)) > 3; }));
+    ASSERT_TRUE(soon([&] { return std::ranges::count(cluster.asked, blockId(0)) > 25; }));
     EXPECT_EQ(service.disks()[1]->store->unsettled().size(), 0u);
 }
 
