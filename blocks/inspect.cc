@@ -49,19 +49,17 @@ int inspect(const std::string& dir, bool list, bool check, bool json) {
         if (!(*index)->damage().empty()) wrong.push_back("rows of the index are lost: " + (*index)->damage());
         Index::Loader count;
         count.segment = [](u32, const SegmentRow&) -> Result<> { return Ok{}; };
-        std::string lines;
         count.block = [&](const BlockId& id, const BlockRow& row) -> Result<> {
             blocks++;
             bytes += row.length;
             bad += row.bad;
             if (list)
-                lines += fmt::format("{}.{}.{} length={} sum={:016x}{}\n", id.content.value, id.reservation.value, id.n,
-                                     row.length, row.sum, row.bad ? " bad" : "");
+                fmt::print("{}.{}.{} length={} sum={:016x}{}\n", id.content.value, id.reservation.value, id.n, row.length,
+                           row.sum, row.bad ? " bad" : "");
             return Ok{};
         };
         count.unsettled = [&](const BlockId&, u8) { unsettled++; };
         if (const auto counted = (*index)->load(count); !counted) return fail(counted.error());
-        std::fputs(lines.c_str(), stdout);
     }
     if (used && check) {
         auto ring = Ring::makeOrExit();

@@ -72,8 +72,9 @@ def main(together=False):
 
 def limit(seconds):
     """A time limit that an idle machine keeps. It holds as written in `make test-long`, and for a test that is started by hand.
-    `make test` adds so much that the limit only ends a test that hangs."""
-    return seconds + SLACK
+    `make test` adds so much that the limit only ends a test that hangs. If the bug that a test looks for is a wait for some timer,
+    the test must make that timer longer than this."""
+    return seconds + max(seconds, SLACK) if SLACK else seconds
 
 
 @contextlib.contextmanager

@@ -19,7 +19,7 @@ args = parser.parse_args()
 root = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 os.chdir(root)
 env = dict(os.environ, SKUA_BUILD=os.path.abspath(args.build), SKUA_LONG="1" if args.long else "",
-           SKUA_SLACK="" if args.long else "120",       # see limit() in harness.py
+           SKUA_SLACK="" if args.long else "120" if args.sanitized else "30",       # see limit() in harness.py
            ASAN_OPTIONS="detect_leaks=0:" + os.environ.get("ASAN_OPTIONS", ""),
            # block_store_test forks to be killed; the child has threads of its own.
            TSAN_OPTIONS="die_after_fork=0:suppressions=%s/tests/tsan.supp:" % root + os.environ.get("TSAN_OPTIONS", ""))

@@ -211,7 +211,7 @@ Task<Result<>> Space::trim(u32 segment) {
     if (error == EOPNOTSUPP) punches_ = false;
     slots_.endTrim(segment, error != EOPNOTSUPP, occupied);
     static log::OncePerSecond often;
-    if (error != 0 && often.allow())
+    if (error != 0 && error != ECANCELED && often.allow()) // ECANCELED: the disk is being closed
         log::warn("cannot punch holes file={} error=\"{}\"{}", files_.path(segment), std::strerror(error), often.skipped());
     co_return Ok{};
 }

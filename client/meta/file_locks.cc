@@ -24,8 +24,10 @@ bool anyOf(const std::vector<FileLock>& locks, const FileLock& owner) {
 
 FileLocks::OfShard::OfShard(FileLocks& locks, ShardId shard)
     : session(locks.clock_, locks.stop_,
-              {kTrustedFor, kRenewEvery, [this] { return files > 0 || !unanswered.empty(); },
-               [&locks, shard] { return locks.keep(shard); }}) {}
+              {.trusted_ns = kTrustedFor,
+               .renew_ns = kRenewEvery,
+               .needed = [this] { return files > 0 || !unanswered.empty(); },
+               .renew = [&locks, shard] { return locks.keep(shard); }}) {}
 
 const std::vector<FileLock>& FileLocks::of(InodeId inode) const {
     static const std::vector<FileLock> none;

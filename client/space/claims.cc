@@ -15,7 +15,10 @@ constexpr u64 kWritesTogether = 250 * kMillisecond;
 Claims::Claims(Client& client)
     : client_(client),
       session_(client.clock, stop_,
-               {shard::kClaimLives / 3, kTellChangesEvery, [this] { return active(); }, [this] { return renew(); }}) {}
+               {.trusted_ns = shard::kClaimLives / 3,
+                .renew_ns = kTellChangesEvery,
+                .needed = [this] { return active(); },
+                .renew = [this] { return renew(); }}) {}
 
 FullSpan Claims::common() const { return FullSpan(client_.cluster.defaultPolicy()); }
 

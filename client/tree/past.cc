@@ -99,7 +99,8 @@ Task<Result<Purged>> purgeVersions(FileSystem& fs, std::string path, bool recurs
     Purged purged{0, place.isDirectory()};
     CO_TRY_OK(co_await purgeBelow(metadata, std::move(dirs), purged.count));
     if (recursive && place.name.empty()) co_return purged;
-    CO_TRY(const auto own, co_await fs.versions(path));
+    if (place.name.empty()) co_return Error(Code::Invalid, "the root directory has no past versions");
+    CO_TRY_AT(place.path, const auto own, co_await metadata.versions(place.dir, place.name));
     for (const Version& version : own) {
         Result<> done = Ok{};
         if (version.kind == Version::Kind::kEntry) done = co_await metadata.purgeEntry(place.dir, place.name, version.until);

@@ -3,7 +3,7 @@
 import concurrent.futures, json, os, sys, threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import SLACK, Cluster, limit, main, promise, wait_for
+from harness import Cluster, limit, main, promise, wait_for
 
 FLOOD = ("--op", "create", "--in-flight", 1024, "--size", 100, "--seconds", 5)
 
@@ -24,7 +24,7 @@ def requests(c):
 @promise
 def a_lone_client_goes_on_beside_a_client_that_floods():
     with Cluster(disks=4, shards=1, replicas=3) as c:
-        lone = ("--op", "create", "--in-flight", 1, "--size", 100, "--seconds", 2)
+        lone = ("--op", "create", "--in-flight", 1, "--size", 100, "--count", 100)
         alone = bench(c, *lone)
         before = requests(c)
         enough = threading.Event()
@@ -46,11 +46,9 @@ def a_lone_client_goes_on_beside_a_client_that_floods():
         print(f"lone creates: alone {alone['p50_us']:.0f} us, longest {alone['max_us']:.0f}; beside floods of 1,024 "
               f"{beside['p50_us']:.0f} us, longest {beside['max_us']:.0f}; floods {[round(m['ops_per_s']) for m in made]}/s, "
               f"p50 {[round(m['p50_us']) for m in made]} us; refused {after['refused'] - before['refused']}")
-        assert all(m["ops"] > 0 for m in (*made, beside)), (made, beside)
+        assert all(m["ops"] > 0 for m in made) and beside["ops"] == 100, (made, beside)
         assert beside["max_us"] < limit(2) * 1e6, beside
-        if not SLACK:       # on a busy machine, both wait mostly for a processor
-            assert beside["ops"] > 20, beside
-            assert beside["p50_us"] * 2 < min(m["p50_us"] for m in made), "the lone client waits for itself, not for the flood"
+        assert beside["p50_us"] * 2 < min(m["p50_us"] for m in made), "the lone client waits for itself, not for the flood"
         assert b"no problems" in c.skua("admin", "fsck").stdout
 
 

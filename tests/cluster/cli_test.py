@@ -225,7 +225,7 @@ def modes_times_links_holes_and_special_targets_survive():
     reader = threading.Thread(target=lambda: got.append(read(pipe)))
     reader.start()
     c.skua("cp", "skua:/keep/file", pipe)
-    reader.join(20)
+    reader.join(limit(20))
     assert got == [read(f)] and stat.S_ISFIFO(os.stat(pipe).st_mode)
 
 

@@ -4,7 +4,7 @@ import errno, os, signal, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from broken import AWAY, BYTES, Broken
-from harness import Cluster, limit, main, promise, wait_for, within
+from harness import Cluster, limit, main, promise, slow, wait_for, within
 
 
 def cat(path):
@@ -125,8 +125,9 @@ def what_is_on_disks_that_are_declared_dead_is_eio_at_once():
 
 
 @promise
+@slow
 def a_soft_mount_gives_eio_after_its_timeout():
-    with Broken("-o", "soft,timeout=7") as b:
+    with Broken("-o", "soft,timeout=40") as b:      # longer than the default, so that no upper limit has to show that it counts
         for i in range(2):
             started = time.monotonic()
             try:
@@ -135,10 +136,10 @@ def a_soft_mount_gives_eio_after_its_timeout():
             except OSError as e:
                 assert e.errno == errno.EIO, e
             took = time.monotonic() - started
-            assert took < limit(12) and (i > 0 or took > 4), f"{took:.1f} s"
+            assert took < limit(45) and (i > 0 or took > 37), f"{took:.1f} s"
         writer = store(f"{b.m}/new")
         feed(writer)
-        assert writer.wait(timeout=limit(40)) == 1 and b"Input/output error" in writer.stderr.read()
+        assert writer.wait(timeout=limit(130)) == 1 and b"Input/output error" in writer.stderr.read()
         assert not b.waiting()
 
 

@@ -27,7 +27,7 @@ def only_smaller_files_stay_in_the_page_cache():
 @promise
 def an_open_reader_sees_changes_from_here_and_from_other_mounts():
     with Cluster() as c:
-        m, other = c.another_mount("direct_read_mib=2"), c.another_mount()
+        m, other = c.another_mount("direct_read_mib=2", "attr_timeout=600"), c.another_mount()
         c.skua("put", "/f", input=BYTES)
         with open(f"{m}/f", "rb", 0) as reader:
             assert reader.read() == BYTES

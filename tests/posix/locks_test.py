@@ -116,7 +116,7 @@ def who_waits_gets_the_lock_or_hears_the_signal():
         one = subprocess.Popen(command)
         wait_for(lambda: waits_in_flock(one.pid), 15, "a program that waits for the lock")
         one.send_signal(impatient)
-        assert one.wait(5) == -impatient
+        assert one.wait(limit(5)) == -impatient
     assert run("flock", "-w", "1", f"{b}/wait", "true", check=False).returncode == 1
     assert all(one.poll() is None for one in waiting)
     os.close(held)

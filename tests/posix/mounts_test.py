@@ -188,7 +188,7 @@ def a_file_is_there_under_its_other_names_and_for_who_has_it_open():
 @promise
 def a_directory_or_link_that_was_replaced_elsewhere_is_not_used_for_long():
     _, b = two()
-    a = mount("entry_timeout=60")
+    a = mount("entry_timeout=600")
     os.mkdir(f"{a}/dir")
     os.mkdir(f"{a}/release-1")
     os.mkdir(f"{a}/release-2")
@@ -223,7 +223,8 @@ def appends_of_several_mounts_all_stay_with_writeback_too():
 
 @promise
 def a_mapped_file_that_grew_elsewhere_shows_no_bytes_that_nobody_wrote():
-    a, b = two()
+    two()
+    a, b = mount("attr_timeout=600"), mount("attr_timeout=600", "dev_fuse")
     for here, there in ((a, b), (b, a)):
         write(f"{there}/mapped", b"a" * 5000)
         fd = os.open(f"{here}/mapped", os.O_RDONLY)

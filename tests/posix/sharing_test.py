@@ -77,7 +77,7 @@ def a_file_that_is_opened_after_its_close_elsewhere_is_never_too_short():
 @promise
 def uncommitted_writes_and_mapped_pages_do_not_hide_what_another_mount_commits():
     with cluster() as c:
-        a, b = top(c), top(c)
+        a, b = top(c), top(c, *LONG_CACHES)
         (a / "f").write_bytes(b"." * 200_000)
         with open(a / "f", "r+b", 0) as there, open(b / "f", "r+b", 0) as here, mmap.mmap(here.fileno(), 4096) as page:
             assert page[:4] == b"...." and len(here.read()) == 200_000
