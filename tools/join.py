@@ -95,7 +95,7 @@ def joined(files: list[str]) -> list[Unit]:
             text = f.read()
         code = blanked(text)
         names, words, lines = names_of(code), set(UNIT_TOKENS.findall(code)), text.count("\n")
-        if re.search(r"^#include <(linux|rocksdb)/", text, re.MULTILINE) or path in ALONE:
+        if re.search(r"^#include (<linux/|.*rocksdb)", text, re.MULTILINE) or path in ALONE:
             lines = MOST_LINES
         unit = next((u for u in units if u.takes(lines, names, words)), None)
         if unit is None:
