@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
-"""Every decoder under libFuzzer for a few seconds (SKUA_LONG: ten minutes each): no crash, no hang, no huge allocation."""
+"""Every decoder under libFuzzer with a fixed seed and number of inputs (SKUA_LONG: any seed, ten minutes each): no crash, no hang, no huge allocation."""
 import concurrent.futures, glob, os, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import LONG, ROOT, main, promise
+from harness import LONG, ROOT, limit, main, promise
 
 targets = sorted(glob.glob(os.path.join(ROOT, "build/fuzz/tests/fuzz/*_fuzz")))
-seconds = 600 if LONG else max(4, 80 // max(1, len(targets)))  # others run beside them
+INPUTS = {"blocks_fuzz": 100_000, "machines_fuzz": 2500}  # others get 60,000; each takes about ten seconds of a processor
 
 
 def fuzz(target):
@@ -14,9 +14,10 @@ def fuzz(target):
         kept = os.path.join(ROOT, "tests/fuzz/corpus", os.path.basename(target))
         corpora = [os.path.join(scratch, "new")] + ([kept] if os.path.isdir(kept) else [])
         os.mkdir(corpora[0])
-        done = subprocess.run([target, f"-max_total_time={seconds}", "-timeout=10", "-rss_limit_mb=1024", "-max_len=8192", "-print_final_stats=1",
+        amount = ["-max_total_time=600"] if LONG else ["-seed=1", f"-runs={INPUTS.get(os.path.basename(target), 60_000)}"]
+        done = subprocess.run([target, *amount, f"-timeout={limit(10):.0f}", "-rss_limit_mb=1024", "-max_len=8192", "-print_final_stats=1",
                                f"-artifact_prefix={scratch}/", *corpora], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
-                              timeout=seconds + 120)
+                              timeout=limit(720))
         if done.returncode != 0:
             for path in glob.glob(os.path.join(scratch, "crash-*")) + glob.glob(os.path.join(scratch, "timeout-*")) + glob.glob(os.path.join(scratch, "oom-*")):
                 print("input:", open(path, "rb").read().hex())
