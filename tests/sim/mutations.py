@@ -44,7 +44,7 @@ MUTATIONS = [
     ("replace without checking the old id", [(BLOCKS, "if (old.id != op.old_id) return Error(Code::Conflict, \"another block stands there by now\");", "")], None),
     ("erase before replace", [(BLOCKS, "if (old.service.value != 0) replaced.push_back(old);", "replaced.push_back(op.block);")], None),
     ("a fold removes later patches", [("shard/content/patches.cc", "if (page.generation <= seen)", "if (page.generation.value > 0)")], None),
-    ("an old fold replaces newer spans", [("shard/content/patches.cc", "return window && window->since <= seen;", "return true;")], None),
+    ("an old fold replaces newer spans", [("shard/content/patches.cc", "return window && window->since <= seen;", "(void)window; return true;")], None),
     ("two blocks in one failure domain", [(REPAIRS, "if (b.service == disk || disks.domain(b.service) == domain) {", "if (b.service == disk) {"),
                                           (REPAIRS, "if (disks.domain(b.service) != 0 && disks.domain(b.service) == disks.domain(op.block.service))", "if (false)")], None),
     ("a drain ignores staged spans", [("shard/ops/get_repairs.cc", "[&](const OnServiceKey&, const OnService&) {", "[&](const OnServiceKey& key, const OnService&) { if (Staged::has(r.rows, {key.content})) return true;"),
