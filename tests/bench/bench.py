@@ -3,20 +3,20 @@
 
 Ours and the baseline alternate five times; medians and spread are printed and written to build/bench.json:
 [{name, value, unit, bound, holds}]. Runs alone (a lock), in a scratch directory. --record writes docs/benchmarks.md's
-table anew; nothing else touches docs/. --quick: one round of small sizes, to see that it works.
+tables anew; nothing else touches docs/. --quick: one round of small sizes, to see that it works.
 """
 import argparse, calendar, fcntl, json, os, re, resource, statistics, subprocess, sys, time
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster")]
 parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "writes", "sim"]
+PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "writes", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
-import large_files, repair, small_files, small_writes
+import large_files, main_figures, repair, small_files, small_writes
 from harness import BUILD, Cluster, ROOT, can_mount, run, wait_for
 
 ROUNDS = 1 if args.quick else 5
@@ -277,6 +277,7 @@ def main():
     print("waiting for the bench lock...", flush=True)
     fcntl.flock(lock, fcntl.LOCK_EX)
     all_before, stolen_before = processor_time()
+    main_table = main_figures.table(raw_disk, args.quick) if "main" in only and can_mount() else ""
     for wanted, bench in (({"meta"}, bench_meta), ({"memory"}, bench_memory)):
         if only & wanted:
             with Cluster(disks=8, shards=8) as c:
@@ -314,6 +315,11 @@ def main():
         text = open(page).read()
         stamp = time.strftime("%Y-%m-%d") + ", " + subprocess.run(["git", "rev-parse", "--short", "HEAD"], cwd=ROOT, capture_output=True, text=True).stdout.strip()
         stamp += f", with {stolen:.0f} % CPU steal"
+        if main_table:
+            text = re.sub(r"(?<=<!-- main figures -->\n).*(?=<!-- end of main figures -->)", lambda _: f"Taken {stamp}.\n\n{main_table}", text, flags=re.S)
+            open(page, "w").write(text)
+        if not results:
+            return
         begin, end = "<!-- figures: make bench-record -->", "<!-- end of figures -->"
         before, rest = text.split(begin, 1)
         old, after = rest.split(end, 1)

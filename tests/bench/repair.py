@@ -82,7 +82,7 @@ def first_repair(c, since):
 
 
 def bench_rebuild(c, record, raw):
-    """`raw`: what the physical disk reads and writes, MB/s."""
+    """`raw`: what the physical disk reads and writes, MB/s. Returns the MB/s of rebuilding."""
     content, killed = disk_of(c, "blocks-0")["used"], time.time()
     c.kill("blocks-0")
     until(lambda: (c.status()["repair"] or {}).get("bytes_per_s"), "the first rebuilt block")
@@ -94,6 +94,7 @@ def bench_rebuild(c, record, raw):
            f"{rate:.0f} MB/s, {content >> 20} MiB; raw R {raw['read_mb_s']:.0f}, W {raw['write_mb_s']:.0f}")
     record("a disk is silent until its first block is rebuilt", first, "s", f"<= {DEAD_AFTER + 5}", first <= DEAD_AFTER + 5,
            f"dead_after={DEAD_AFTER}s")
+    return rate
 
 
 def bench_drain(c, record, address):
