@@ -28,7 +28,7 @@ def df_answers_within_a_second_with_what_was_last_known():
     before = run("stat", "-f", "-c", "%b", c.mounted).stdout  # from what was heard last: the shard is away
     for server in ("registry-0", "blocks-0", "blocks-1", "blocks-2"):
         c.kill(server)
-    for command in (["df", c.mounted], ["df"], ["stat", "-f", c.mounted]):
+    for command in (["df", c.mounted], ["stat", "-f", c.mounted]):  # a bare df would ask the mounts of other tests, too
         run(*command, timeout=2.5)  # it asks for the folder and for its space
     assert run("stat", "-f", "-c", "%b", c.mounted).stdout == before != b"0\n"
 
