@@ -9,7 +9,7 @@ namespace skua::admin {
 
 using Hints = std::map<u32, registry::ServerHint>; // by the server's id
 
-// By name, else by id. Invalid: there is none; it names the command that lists them.
+// Finds a server by its name or its id. If there is no such server, the error names the command that lists them.
 Result<registry::ServerRow> serverNamed(const registry::ClusterMap& map, const std::string& text);
 const registry::ServerRow* serverWithId(const registry::ClusterMap& map, ServerId id); // null: there is none
 // For a server that the map does not have, it returns `unknown`, or else "server 7".

@@ -117,14 +117,14 @@ Task<Result<Recovered>> untilItLeads(Clock& clock, net::Pool& pool, Copy kept, G
                     "the server was told to continue, but does not lead the group yet; `skua status` shows whether it does");
 }
 
-// With the cluster's key: whoever says this shuts servers out.
+// This request shuts servers out, so it needs the cluster's key.
 Task<Result<>> abandonOthers(Client& client, net::Pool& pool, registry::AbandonCopies abandon) {
     net::GroupCaller caller(client.clock, pool, client.cluster, ClientId{randomFromKernel() | 1}, Random(randomFromKernel()));
     CO_TRY_OK(co_await caller.mutate(kRegistryGroup, abandon));
     co_return Ok{};
 }
 
-// Who has just lost its majority still leads for a moment.
+// A leader that has just lost its majority still leads for a moment.
 Task<Result<Copy>> findKept(Clock& clock, net::Pool& pool, std::vector<Copy> members, GroupId group, Recover o) {
     const u64 end = clock.now().value + kPatience;
     for (;;) {

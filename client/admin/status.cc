@@ -254,7 +254,7 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
 // What the servers say of themselves is asked before.
 Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble> troubles) {
     CO_TRY_OK(co_await client.cluster.refresh());
-    // Leaders change, and that is no trouble: only who is still missing after a moment is.
+    // A change of leaders is normal, so status reports only groups that still have no leader after a moment.
     for (int i = 0; i < kLooks && !allLed(client.cluster.map(), client.cluster.serverHints()); i++) {
         co_await sleepFor(client.clock, 100 * kMillisecond);
         CO_TRY_OK(co_await client.cluster.refresh());

@@ -53,7 +53,7 @@ public:
         left_.insert(left_.end(), names->rbegin(), names->rend());
         return Ok{};
     }
-    // False: the path needs a directory here, and this is none.
+    // Returns false if the path needs a directory here, and the inode is not one.
     bool enter(Step step, u32 mode) {
         way_.push_back(std::move(step));
         return S_ISDIR(mode) || (atLastName() && !directory_);
