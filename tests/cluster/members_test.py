@@ -188,18 +188,22 @@ def a_log_whose_last_segment_is_gone_is_set_aside_too():
 def leaders_spread_by_themselves_and_by_word():
     with Cluster(disks=6, shards=6, replicas=3) as c:
         settled(c)
-        name = leader(c, "shard")
-        other = next(m for g in c.status()["groups"] if g["kind"] == "shard" and g["id"] == 0 for m in g["members"] if m != name)
-        c.skua("admin", "transfer-leader", "--group", "shard:0", "--to", other)
-        wait_for(lambda: leader(c, "shard") == other, 10, "the other leader")
-        c.kill("shard-0")
-        wait_for(lambda: all(g["leader"] not in ("", "shard-0") for g in c.status()["groups"]), 20, "leaders elsewhere")
-        c.start("shard-0")
 
         def spread():
             leads = [g["leader"] for g in c.status()["groups"] if g["kind"] == "shard"]
             return all(leads.count(f"shard-{i}") == 2 for i in range(3))
         wait_for(spread, 60, "two groups led by each")
+        name = leader(c, "shard")
+        other = next(m for g in c.status()["groups"] if g["kind"] == "shard" and g["id"] == 0 for m in g["members"] if m != name)
+        # The registry may even out the leaders again before `status` has shown the change, so the log is the witness.
+        wins = lambda: c.log(other).count("leads group=0 ")
+        before = wins()
+        c.skua("admin", "transfer-leader", "--group", "shard:0", "--to", other)
+        wait_for(lambda: wins() > before, 10, "the other leader")
+        c.kill("shard-0")
+        wait_for(lambda: all(g["leader"] not in ("", "shard-0") for g in c.status()["groups"]), 20, "leaders elsewhere")
+        c.start("shard-0")
+        wait_for(spread, 60, "two groups led by each again")
 
 
 @promise
