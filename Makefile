@@ -5,6 +5,7 @@
 #   make test          the tests                               make test-long   the same, longer, with sanitizers
 #   make sim SEED=n RUNS=m   m simulated runs from seed n      make sim SEED=n TRACE=1   one, told step by step
 #   make bench         figures with their bounds, into build/bench.json; make bench-record writes them to docs/
+#   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
 #   make deps          install what is missing from Debian     make format, make lint
 #   make protocol     docs/protocol.md from the declarations
 #   make deb           a Debian package, build/skua_VERSION_ARCHITECTURE.deb

@@ -79,6 +79,8 @@ bench: all $(SIM)
 	@python3 tests/bench/bench.py --build $(O)
 bench-record: all $(SIM)
 	@python3 tests/bench/bench.py --build $(O) --record
+bench-rig: all
+	@python3 tests/rig/bench.py --build $(O) $(if $(RECORD),--record) $(PARTS)
 protocol: $(O)/tests/protocol
 	$(O)/tests/protocol > docs/protocol.md
 lint:
@@ -86,4 +88,4 @@ lint:
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')
 	@python3 tests/new_files.py
 
-.PHONY: test test-tools test-long test-binaries fuzz-binaries sim demo bench bench-record lint protocol
+.PHONY: test test-tools test-long test-binaries fuzz-binaries sim demo bench bench-record bench-rig lint protocol
