@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """A driver ends, and its programs get an error, even if one of its threads waits in the kernel for a request that it has not answered."""
-import contextlib, glob, os, resource, signal, subprocess, sys
+import contextlib, glob, os, resource, signal, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, Skip, driver, limit, main, promise, require_mount, run, wait_for
@@ -51,9 +51,14 @@ def a_driver_that_is_stopped_during_an_invalidation_ends_with_its_programs():
             cleanup.callback(readers[-1].wait)
             cleanup.callback(lambda pid=pid, number=number: threads(pid) and abort(c, number))
         wait_for(lambda: all(waits_for_a_page(reader.pid) for reader in readers), 60, "reads that wait for the disk")
-        with open(f"{editor}/big", "r+b", buffering=0) as f:
-            os.pwrite(f.fileno(), b"y" * 4096, 2 << 20)
-        wait_for(lambda: all(waits_for_a_page(case[3]) for case in cases), 60, "invalidations that wait for these reads")
+
+        def invalidations_wait():
+            """The edit is repeated until all six drivers are invalidating at the same time."""
+            with open(f"{editor}/big", "r+b", buffering=0) as f:
+                os.pwrite(f.fileno(), b"y" * 4096, 2 << 20)
+            time.sleep(0.5)
+            return all(waits_for_a_page(case[3]) for case in cases)
+        wait_for(invalidations_wait, 60, "invalidations that wait for these reads")
         children = [int(child) for case in cases for child in run("ps", "-o", "pid=", "--ppid", str(case[3]), check=False).stdout.split()]
         for _, sign, _, pid, _ in cases:
             os.kill(pid, sign)
