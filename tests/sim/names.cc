@@ -38,6 +38,9 @@ Task<> Worker::names(Life life, Arena& arena) {
     if (crew_.theme == 1 && arena.moving != 0 && world_.random.oneIn(2))
         for (const Arena::Place& p : arena.seen)
             if (p.inode == arena.target) place = p, which = 6;
+    // The name that somebody is just giving to a file.
+    if (arena.moving != 0 && !arena.carried.none() && !arena.carried.isDirectory() && world_.random.oneIn(2))
+        place = {arena.target, arena.target_name, InodeId{}}, which = 3 + world_.random.below(2);
     op.dir = place.dir;
     op.name = place.name;
     const InodeId dir = op.dir;
@@ -144,7 +147,7 @@ Task<> Worker::moves(Life life, Arena& arena, bool exchange) {
     op.kind = exchange ? Kind::kExchange : Kind::kRename;
     const InodeId moved = op.inode;
     const u32 number = invoke(arena, std::move(op));
-    if (!exchange) arena.target = dir2, arena.carried = moved;
+    if (!exchange) arena.target = dir2, arena.target_name = name2, arena.carried = moved;
     arena.moving++;
     auto reply = co_await m.rename(dir, name, dir2, name2, moved, flags);
     arena.moving--;

@@ -26,6 +26,7 @@ struct Arena {
     };
     std::vector<Place> seen;                                      // names that were there lately
     InodeId target, carried;                                      // the directory that something was last moved to, and what
+    std::string target_name;                                      // that it gets there
     u32 moving = 0;                                               // how many are just moving something
     std::optional<std::pair<InodeId, shard::PastEntry>> bringing; // back: the directory and what was there
     void learn(InodeId inode);
