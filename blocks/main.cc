@@ -18,6 +18,7 @@
 #include "core/base/flags.h"
 #include "core/base/log.h"
 #include "core/base/version.h"
+#include "core/data/disk_class.h"
 #include "core/net/address.h"
 #include "core/net/advertise.h"
 #include "core/net/pool.h"
@@ -82,6 +83,8 @@ int run(RunFlags& flags) {
         return fail(Error(Code::Invalid,
                           "--dir is needed; it lists the folders of the disks, and skua-blocks --help explains it")),
                kUsage;
+    const auto classes = classesOfDisks(flags.disk_class, dirs);
+    if (!classes) return fail(classes.error()), kUsage;
     if (flags.name.empty()) flags.name = baseName(dirs[0]);
     if (const auto started = log::start({flags.common.log_file, *level, flags.name}); !started) return fail(started.error());
     raiseFileLimit();
@@ -111,11 +114,12 @@ int run(RunFlags& flags) {
     if (const auto listening = server.listen(flags.common.listen); !listening) giveUp(listening.error());
     net::Pool pool(*ring, net::Credentials::server(*keys, flags.name));
     service.setTransport(pool);
+    service.setLink(server.link());
 
     WorkOptions mine;
     mine.name = flags.name;
     mine.domain = flags.common.domain.empty() ? flags.name : flags.common.domain;
-    mine.disk_class = flags.disk_class;
+    mine.classes = *classes;
     mine.config = config->file();
     mine.registry = flags.common.registry;
     if (mine.registry.empty()) {
@@ -197,7 +201,7 @@ int start(int argc, char** argv) {
                  "File that gets the server's address when it listens; the server then does not wait for its first disk to be "
                  "mounted");
         f.option("--monitor", r.monitor, net::kMonitorHelp);
-        f.option("--class", r.disk_class, "Class of the disks, for policies");
+        f.option("--class", r.disk_class, "Classes of the disks, for policies: [DIR=]CLASS,..., as in /data/flash0=ssd,hdd");
         f.option("--ahead-mib", r.ahead_mib, kInMib, "Space that is prepared ahead of need, MiB per disk");
         f.option("--scrub-days", r.scrub_days, kInDays, "Read and verify all blocks once in this many days; 0: never");
         f.option("--unclaimed-hours", r.unclaimed_hours, kInHours,

@@ -13,6 +13,7 @@
 #include <vector>
 #include "core/base/message.h"
 #include "core/data/rows.h"
+#include "core/data/slow.h"
 #include "core/net/transport.h"
 #include "core/wire/codec.h"
 
@@ -206,8 +207,15 @@ struct VerifyBlocks {
         FIELDS(last, blocks, bytes, bad, end)
     };
 };
+// How fast the process's disks and its network link have been lately. An earlier release answers Invalid.
+struct GetPaces {
+    MESSAGE(13, GetPaces)
+    BlockServiceId service; // 0: the process and all its disks; no other value is used yet
+    FIELDS(service)
+    using Reply = Paces;
+};
 
 using Request = std::variant<OpenBlock, Piece, FinishBlock, WriteBlock, DropBlock, ReadBlock, HaveBlocks, Info, ListBlocks,
-                             RebuildBlock, Troubles, VerifyBlocks>;
+                             RebuildBlock, Troubles, VerifyBlocks, GetPaces>;
 
 } // namespace skua::blocks

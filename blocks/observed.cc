@@ -30,6 +30,8 @@ net::Observed observed(const Service& service) {
     of("skua_disk_read_bytes_total", "Bytes of blocks that were read", &DiskInfo::read_bytes);
     of("skua_disk_erased_blocks_total", "Blocks that were erased", &DiskInfo::erased_blocks);
     of("skua_disk_errors_total", "Errors that the disk reported", &DiskInfo::errors);
+    each("skua_disk_busy_seconds_total", "Time in which the disk was reading, writing or syncing blocks",
+         [](const DiskInfo&, const Served& d) { return static_cast<double>(d.store->io().meter().busyNs()) / 1e9; });
     return all;
 }
 

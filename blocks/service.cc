@@ -183,7 +183,8 @@ void Service::request(const net::Peer& peer, net::Reply reply, net::Message&& me
     Request request;
     if (!wire::decode(message.body, request)) return reply.fail(Error(Code::Invalid, "the request does not decode"));
     const bool of_clients =
-        net::isOneOf<OpenBlock, Piece, FinishBlock, WriteBlock, DropBlock, ReadBlock, HaveBlocks, Info, Troubles>(message.body);
+        net::isOneOf<OpenBlock, Piece, FinishBlock, WriteBlock, DropBlock, ReadBlock, HaveBlocks, Info, Troubles, GetPaces>(
+            message.body);
     if (peer.role != net::Role::kServer && !of_clients) return reply.fail(net::needsClusterKey());
     const auto begin = [&](auto& r) {
         const auto named = diskOf(r.service);

@@ -35,6 +35,7 @@ struct Served {
     MacKey receipt_key;          // of disk.info().service
     registry::DiskState state{}; // as the registry has it
     bool fenced = false;         // the disk appeared elsewhere since: no writes
+    std::string disk_class;      // as it was registered
     bool registered = false;
     // The shards are being asked about every block again (Unsettled::unsettleAll), for this incarnation.
     bool unsettling = false;
@@ -73,6 +74,8 @@ public:
     Task<Result<>> changeFormat(Served& disk, DiskFormat format);
     // For RebuildBlock, which reads from other services. Outlives this.
     void setTransport(net::Transport& transport) { transport_ = &transport; }
+    // For GetPaces: the meter of the server that receives the requests. Outlives this.
+    void setLink(const PaceMeter& link) { link_ = &link; }
     Task<> stop(); // after the server's
     // Instead of stop(), for a process that ends right afterwards. It closes and unlocks the disks, and gives up on those that
     // take longer than the limit: the kernel keeps a process and its locks until its last thread has returned from a disk that
@@ -114,6 +117,7 @@ private:
     const net::Keys keys_;
     const MacKey readKeyKey_;
     net::Transport* transport_ = nullptr;
+    const PaceMeter* link_ = nullptr;
     Semaphore rebuilds_{kMaxRebuilds};
     std::vector<std::unique_ptr<Served>> disks_;
     std::map<std::string, std::string> troubles_;
@@ -149,6 +153,8 @@ template <>
 Task<Result<Troubles::Reply>> Service::handle(Troubles request, Call& call);
 template <>
 Task<Result<VerifyBlocks::Reply>> Service::handle(VerifyBlocks request, Call& call);
+template <>
+Task<Result<GetPaces::Reply>> Service::handle(GetPaces request, Call& call);
 
 // Payload and sums agree, and the sums are of whole pages.
 bool wholePages(const Buffer& payload, const std::vector<u64>& sums);

@@ -54,6 +54,24 @@ std::set<BlockServiceId> emptied(const Seen& seen) {
     return empty;
 }
 
+void addSlowParts(const std::map<std::string, Paces>& servers, std::vector<net::Sample>& samples) {
+    std::set<std::pair<std::string, BlockServiceId>> slow;
+    for (const SlowPart& part : slowParts(servers)) slow.emplace(part.server, part.disk);
+    const auto flag = [&](const std::string& server, BlockServiceId disk) { return slow.contains({server, disk}) ? 1.0 : 0.0; };
+    for (const auto& [server, paces] : servers)
+        samples.push_back({"skua_cluster_server_slow",
+                           "1 if the block server moves data much more slowly than the others",
+                           {{"server", server}},
+                           flag(server, {})});
+    for (const auto& [server, paces] : servers)
+        for (const DiskPace& d : paces.disks)
+            if (d.disk.value != 0)
+                samples.push_back({"skua_cluster_disk_slow",
+                                   "1 if the disk is much slower than the others of its class",
+                                   {{"disk", std::to_string(d.disk.value)}, {"server", server}},
+                                   flag(server, d.disk)});
+}
+
 class Judge {
 public:
     explicit Judge(const Seen& seen) : seen_(seen), map_(seen.map) {
@@ -76,6 +94,7 @@ public:
         all["space"] = {{"capacity", capacity_}, {"used", used_}, {"free", free_}};
         all["repair"] = repair();
         for (const auto& [server, text] : seen_.troubles) troubles_.push_back(server + ": " + text);
+        for (const SlowPart& part : slowParts(seen_.paces)) troubles_.push_back(part.server + ": " + part.text());
         const Policy& policy = map_.policy;
         const u32 parity =
             std::min(geometry::choose(policy, 1).parity, geometry::choose(policy, geometry::maxSpan(policy)).parity);
@@ -331,6 +350,7 @@ std::string clusterMetrics(const Seen* seen) {
     const auto needed = [&](const DiskRow& disk) { return disk.state == DiskState::kDead && !empty.contains(disk.id); };
     add("skua_cluster_dead_disks", "Dead disks on which files still have blocks",
         static_cast<u64>(std::ranges::count_if(seen->map.disks, needed)));
+    addSlowParts(seen->paces, samples);
     if (const auto& last = seen->last_backup)
         samples.push_back({"skua_cluster_backup_age_seconds",
                            "Age of the last backup of the metadata; infinite if there is none",

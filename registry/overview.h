@@ -30,6 +30,7 @@ struct Seen {
     std::map<u32, blocks::DiskInfo> infos;                     // by disk; only of those that answered
     std::map<u32, u64> operations;                             // by metadata server: requests since it started
     std::vector<std::pair<std::string, std::string>> troubles; // server, whole sentences
+    std::map<std::string, Paces> paces;                        // by block server; only of those that answered
     RepairWork repair;
     std::optional<backup::GetLastBackup::Reply> last_backup; // none: the registry cannot tell
 };

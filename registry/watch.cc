@@ -42,6 +42,9 @@ Task<> askBlocks(Asked& all, ServerRow server) {
     const auto told = co_await askOne(all.pool, server.address, net::Kind::kBlocks, troubles);
     if (told)
         for (const std::string& text : told->troubles) all.seen.troubles.emplace_back(server.name, text);
+    const blocks::GetPaces measured;
+    const auto paces = co_await askOne(all.pool, server.address, net::Kind::kBlocks, measured);
+    if (paces) all.seen.paces[server.name] = *paces;
     co_return Ok{};
 }
 

@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 #include <csignal>
+#include "core/data/slow.h"
 
 namespace skua::blocks {
 
@@ -9,6 +10,7 @@ namespace {
 // A commit, a compaction and a change of a segment file can each hold one thread. The fourth is for reads.
 constexpr unsigned kBlockingThreads = 4;
 constexpr unsigned kOwnRingEntries = 256;
+constexpr u64 kSeeksOfASync = 4; // if the file system commits its journal
 } // namespace
 
 class DiskIo::UnderWay {
@@ -57,17 +59,20 @@ void DiskIo::serve(std::promise<Result<>> started) {
 }
 
 template <class Begin>
-Task<Result<int>> DiskIo::submit(Access access, Begin begin) {
+Task<Result<int>> DiskIo::submit(Access access, u64 reference_ns, Begin begin) {
     const UnderWay counted(*this, access);
-    if (!own_) {
-        Operation operation = begin(ring_);
-        co_return co_await operation;
-    }
+    const Monotonic began = ring_.now();
     Result<int> result = 0;
-    Event done;
-    own_->post([&] { own_->spawn(relay(begin, result, done)); });
-    auto answered = done.wait();
-    (void)co_await answered;
+    if (own_) {
+        Event done;
+        own_->post([&] { own_->spawn(relay(begin, result, done)); });
+        auto answered = done.wait();
+        (void)co_await answered;
+    } else {
+        Operation operation = begin(ring_);
+        result = co_await operation;
+    }
+    meter_.add(began, ring_.now(), reference_ns);
     co_return result;
 }
 
@@ -81,15 +86,15 @@ Task<> DiskIo::relay(Begin begin, Result<int>& result, Event& done) {
 }
 
 Task<Result<int>> DiskIo::read(int fd, void* into, std::size_t size, u64 at) {
-    return submit(Access::kRead, [=](Ring& ring) { return ring.read(fd, into, size, at); });
+    return submit(Access::kRead, hardDiskNs(1, size), [=](Ring& ring) { return ring.read(fd, into, size, at); });
 }
 
 Task<Result<int>> DiskIo::write(int fd, const void* from, std::size_t size, u64 at) {
-    return submit(Access::kWrite, [=](Ring& ring) { return ring.write(fd, from, size, at); });
+    return submit(Access::kWrite, hardDiskNs(1, size), [=](Ring& ring) { return ring.write(fd, from, size, at); });
 }
 
 Task<Result<int>> DiskIo::sync(int fd) {
-    return submit(Access::kWrite, [=](Ring& ring) { return ring.sync(fd); });
+    return submit(Access::kWrite, hardDiskNs(kSeeksOfASync, 0), [=](Ring& ring) { return ring.sync(fd); });
 }
 
 Task<Result<>> DiskIo::run(Access access, std::function<Result<>()> call) {

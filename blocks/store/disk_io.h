@@ -6,7 +6,8 @@
 // writes to different files behind each other there. The only disk of a process uses the process's ring, which saves two thread
 // switches.
 //
-// DiskIo also knows how long the oldest access has waited. Only start() may be called from another thread than the ring's.
+// DiskIo also knows how long the oldest access has waited, and how fast the disk is. Only start() may be called from another
+// thread than the ring's.
 #pragma once
 
 #include <array>
@@ -17,6 +18,7 @@
 #include "core/async/offload.h"
 #include "core/async/ring.h"
 #include "core/async/sync.h"
+#include "core/base/pace.h"
 
 namespace skua::blocks {
 
@@ -47,12 +49,14 @@ public:
     void tick() { ticks_++; }
     // Of the oldest access of this kind that is under way.
     u64 waitedNs(Access access) const;
+    // Of read(), write() and sync(), compared with a hard disk.
+    const PaceMeter& meter() const { return meter_; }
 
 private:
     class UnderWay;
     // `begin` starts the Operation on the ring that it is given.
     template <class Begin>
-    Task<Result<int>> submit(Access access, Begin begin);
+    Task<Result<int>> submit(Access access, u64 reference_ns, Begin begin);
     template <class Begin>
     Task<> relay(Begin begin, Result<int>& result, Event& done);
     void serve(std::promise<Result<>> started);
@@ -61,6 +65,7 @@ private:
     Offload offload_;
     std::array<std::list<u64>, 3> began_; // by Access: the tick of each access that is under way, oldest first
     u64 ticks_ = 0;
+    PaceMeter meter_;
     bool closed_ = false;
     Event ended_; // an access has ended after close()
 

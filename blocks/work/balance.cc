@@ -18,7 +18,7 @@ Wanted wantedBy(const Fill& disk, const std::vector<Fill>& others, bool filling)
     std::vector<Fill> fuller;
     bool begin = filling;
     for (const Fill& other : others) {
-        if (other.disk == disk.disk || other.capacity == 0) continue;
+        if (other.disk == disk.disk || other.capacity == 0 || other.disk_class != disk.disk_class) continue;
         const double gap = other.share() - disk.share();
         begin = begin || gap > kBegin;
         if (gap > kEnd) fuller.push_back(other);

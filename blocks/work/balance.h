@@ -1,6 +1,6 @@
 // Balance: from which disks an emptier one takes blocks, by how full all are. Pure.
 //
-//   share in use   a disk begins when another one is more than kBegin fuller, and goes on until all are within kEnd.
+//   share in use   a disk begins when another one of its class is more than kBegin fuller, and goes on until all are within kEnd.
 //
 // So a block never moves back: the disk that it came from would have to become clearly emptier than the one that has it.
 #pragma once
@@ -14,6 +14,7 @@ namespace skua::blocks {
 struct Fill {
     BlockServiceId disk;
     u64 used = 0, capacity = 0; // bytes
+    std::string disk_class{};
     double share() const { return capacity ? static_cast<double>(used) / static_cast<double>(capacity) : 1; }
 };
 

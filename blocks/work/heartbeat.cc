@@ -86,8 +86,10 @@ Task<> HeartbeatWorker::unsettle(Served& disk, Incarnation incarnation) {
 
 Task<> HeartbeatWorker::registerDisk(Served& disk) {
     const DiskFormat info = disk.disk.info();
+    if (const auto named = options_.classes.find(disk.disk.dir()); named != options_.classes.end())
+        disk.disk_class = named->second;
     registry::RegisterDisk ask{
-        .id = info.service, .uuid = info.uuid, .server = server_, .disk_class = options_.disk_class, .capacity = info.capacity};
+        .id = info.service, .uuid = info.uuid, .server = server_, .disk_class = disk.disk_class, .capacity = info.capacity};
     const auto told = co_await registry_.mutate(kRegistryGroup, ask);
     // The disk has moved, or the registry has lost what it gave. Then the shards may have been restored from a backup, too: they
     // do not know files whose blocks they had confirmed, and name blocks that were erased since. Done again if it is interrupted.

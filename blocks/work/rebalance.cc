@@ -22,7 +22,7 @@ Task<> RebalanceWorker::lookAtFills() {
     for (const registry::DiskHint& hint : told->disks)
         for (const registry::DiskRow& row : map_.disks)
             if (row.id == hint.id && hint.up && row.state <= registry::DiskState::kReadOnly)
-                fills.push_back({row.id, hint.used, row.capacity});
+                fills.push_back({row.id, hint.used, row.capacity, row.disk_class});
     for (const auto& disk : service_.disks()) // the registry knows only what it was a second ago
         for (Fill& fill : fills)
             if (fill.disk == disk->disk.info().service) fill.used = service_.infoOf(*disk).used;

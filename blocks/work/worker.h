@@ -15,8 +15,9 @@
 namespace skua::blocks {
 
 struct WorkOptions {
-    std::string name, domain, disk_class;
-    std::string config; // read again when no registry answers; may be empty
+    std::string name, domain;
+    std::map<std::string, std::string> classes; // by the folder of a disk
+    std::string config;                         // read again when no registry answers; may be empty
     std::vector<std::string> registry;
     net::Address address;        // where others reach this process
     u64 scrub_ns = 14 * kDay;    // everything is read and checked once in so long, and the shards' blocks looked for; 0: never

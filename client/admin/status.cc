@@ -212,6 +212,7 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
         out["disks"].push_back({{"id", d.id.value},
                                 {"server", server},
                                 {"state", stateName(d.state)},
+                                {"class", d.disk_class},
                                 {"up", up},
                                 {"silent", !d.up},
                                 {"full", up && d.free < longest_block},

@@ -1,6 +1,7 @@
 #include "client/admin/troubles.h"
 #include <fmt/format.h>
 #include "core/base/descriptors.h"
+#include "core/data/slow.h"
 
 namespace skua::admin {
 namespace {
@@ -13,6 +14,7 @@ struct Asking {
     net::Transport* servers; // with the cluster key; none: metadata servers are not asked
     std::vector<Trouble>& all;
     std::vector<registry::ServerRow> late{}; // their answers did not come within the limit
+    std::map<std::string, Paces> paces{};    // by block server
 };
 
 template <class Request>
@@ -26,14 +28,24 @@ Task<> ask(Asking& asking, net::Transport& transport, const registry::ServerRow 
     co_return Ok{};
 }
 
+Task<> askForPaces(Asking& asking, const registry::ServerRow server, u64 limit_ns) {
+    const blocks::GetPaces request{};
+    const auto paces = co_await askServer(asking.process.pool(), server.address, request, limit_ns);
+    if (paces) asking.paces[server.name] = *paces;
+    co_return Ok{};
+}
+
 // Returns the servers that did not answer in time although the registry hears from them.
 Task<std::vector<registry::ServerRow>> askEach(Asking& asking, std::vector<registry::ServerRow> rows, u64 limit_ns) {
     TaskGroup asked;
     for (const auto& row : rows) {
         if (row.role == registry::ServerRole::kMount) continue;
-        if (row.role == registry::ServerRole::kBlocks)
+        if (row.role == registry::ServerRole::kBlocks) {
             asked.spawn(ask<blocks::Troubles>(asking, asking.process.pool(), row, limit_ns));
-        else if (asking.servers) asked.spawn(ask<raft::HostTroubles>(asking, *asking.servers, row, limit_ns));
+            asked.spawn(askForPaces(asking, row, limit_ns));
+        } else if (asking.servers) {
+            asked.spawn(ask<raft::HostTroubles>(asking, *asking.servers, row, limit_ns));
+        }
     }
     co_await asked.all();
     std::vector<registry::ServerRow> late = std::exchange(asking.late, {});
@@ -60,6 +72,7 @@ Task<> askAll(Asking& asking, std::vector<registry::ServerRow> rows) {
                                           "connections, or a firewall is in the way. Its log says more.",
                                           row.address.text),
                               true});
+    for (const SlowPart& part : slowParts(asking.paces)) asking.all.push_back({part.server, part.text()});
     co_return Ok{};
 }
 

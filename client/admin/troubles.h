@@ -1,4 +1,5 @@
-// What servers report to be wrong with themselves, and whether metadata has one copy only, for `skua status`.
+// What servers report to be wrong with themselves, which of them are slow, and whether metadata has one copy only, for `skua
+// status`.
 #pragma once
 
 #include "client/admin/calls.h"

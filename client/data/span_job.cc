@@ -5,6 +5,7 @@
 #include <cstring>
 #include "core/async/offload.h"
 #include "core/data/checksum.h"
+#include "core/data/disk_class.h"
 #include "core/data/erasure.h"
 
 namespace skua::client {
@@ -44,8 +45,12 @@ std::size_t SpanJob::fill(std::span<const u8> bytes) {
     bytes = bytes.first(std::min<std::size_t>(bytes.size(), room()));
     if (bytes.empty()) return 0;
     const std::size_t taken = bytes.size();
-    // Until more bytes than any smaller scheme takes are here, the scheme is open. Then it is a full span's.
-    if (!chosen && geometry::choose(policy, filled + static_cast<u32>(taken)) == geometry::choose(policy, most)) choose(most);
+    // Until more bytes than any smaller scheme takes are here, the scheme is open, and so is the class. Then they are a full
+    // span's.
+    const u32 length = filled + static_cast<u32>(taken);
+    if (!chosen && geometry::choose(policy, length) == geometry::choose(policy, most) &&
+        classFor(policy.disk_class, offset + length) == diskClass())
+        choose(most);
     if (chosen) lay(bytes);
     else keepInHead(bytes);
     return taken;
@@ -172,6 +177,8 @@ void SpanJob::complete() {
 }
 
 u64 SpanJob::blockSum(u32 index) const { return plainSum(blocks[index].plain.data(), blocks[index].ready / kPage * sizeof(u64)); }
+
+std::string SpanJob::diskClass() const { return classFor(policy.disk_class, offset + (completed ? filled : most)); }
 
 void SpanJob::abandon() {
     completed = abandoned = true;

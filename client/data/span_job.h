@@ -50,6 +50,7 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     void abandon(); // nobody wants it any more: attempts end where they are
     u64 room() const { return completed ? 0 : most - filled; }
     u64 blockSum(u32 index) const; // of the ready pages
+    std::string diskClass() const; // that the policy wants; it is final once the geometry is chosen
     bool sealedAll() const { return completed && sealing == 0; }
 
     Client& client;

@@ -124,7 +124,7 @@ std::vector<BlockServiceId> placeBlocks(SpanJob& job, u32 count, const std::vect
     PlacementWish wish;
     wish.count = count;
     wish.bytes = job.block_length;
-    wish.disk_class = job.policy.disk_class;
+    wish.disk_class = job.diskClass();
     wish.taken = taken;
     wish.avoid = job.avoid;
     const auto& candidates = services.candidates();

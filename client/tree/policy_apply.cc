@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 #include "client/tree/policy.h"
+#include "core/data/disk_class.h"
 #include "core/data/geometry.h"
 
 namespace skua::client {
@@ -49,8 +50,24 @@ private:
     Pace& pace_;
 };
 
+// A block of the span is on a disk of another class, and a writer could do better now.
+bool isOnWrongClass(Client& client, const SpanRecord& span, const Policy& policy) {
+    const std::string wanted = classFor(policy.disk_class, span.origin() + span.length);
+    const auto& disks = client.cluster.services();
+    const auto wrong = [&](const BlockRef& block) {
+        const auto disk = disks.find(block.service.value);
+        return disk != disks.end() && disk->second.disk_class != wanted;
+    };
+    if (wanted.empty() || std::ranges::none_of(span.blocks, wrong)) return false;
+    std::set<std::string_view> domains;
+    for (const Candidate& c : client.services.candidates())
+        if (c.writable && c.disk_class == wanted && c.free >= geometry::blockLength(span.geometry, span.length))
+            domains.insert(c.domain);
+    return domains.size() >= span.blocks.size();
+}
+
 // Whether a writer would store the file so today.
-Task<Result<bool>> fits(FileReader& reader, const Policy& policy) {
+Task<Result<bool>> fits(Client& client, FileReader& reader, const Policy& policy) {
     if (reader.size() == 0) co_return true;
     if (reader.inlineBytes()) co_return reader.size() <= inlineMost(policy);
     if (reader.size() <= inlineMost(policy)) co_return false;
@@ -62,7 +79,7 @@ Task<Result<bool>> fits(FileReader& reader, const Policy& policy) {
         // The last span of a long file is often stored as the others.
         const Geometry own = geometry::choose(policy, std::min(span->length, geometry::maxSpan(policy)));
         const auto as = [&](const Geometry& g) { return g.data == span->geometry.data && g.parity == span->geometry.parity; };
-        if (!as(own) && !as(full)) co_return false;
+        if ((!as(own) && !as(full)) || isOnWrongClass(client, *span, policy)) co_return false;
     }
     co_return true;
 }
@@ -117,7 +134,7 @@ Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     CO_TRY(const auto set, co_await client.metadata.getPolicy(dir));
     const Policy policy = geometry::inherit(set.resolved, client.cluster.defaultPolicy());
     CO_TRY(const auto reader, co_await all.fs.open(inode));
-    CO_TRY(const bool fine, co_await fits(*reader, policy));
+    CO_TRY(const bool fine, co_await fits(client, *reader, policy));
     if (fine) co_return false;
     if (all.options.dry) co_return true;
     FileWriter writer(client, policy, inode.shard());

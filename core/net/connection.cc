@@ -32,10 +32,11 @@ void tuneSocket(int fd, bool loopback) {
 Connection::Connection(Ring& ring, int fd, Peer peer, Listener& listener, std::shared_ptr<Unsent> all)
     : ring_(ring),
       fd_(fd),
+      loopback_(isLoopback(fd)),
       peer_(std::move(peer)),
       listener_(listener),
       all_(std::move(all)),
-      payloads_(all_ != nullptr, isLoopback(fd)) {}
+      payloads_(all_ != nullptr, loopback_) {}
 
 Connection::~Connection() {
     CHECK(!sending_ && !running_);
@@ -62,6 +63,7 @@ Task<Error> Connection::run() {
             continue;
         }
         const std::span<u8> room = parser_.room();
+        const Monotonic began = ring_.now();
         Operation op = ring_.recv(fd_, room.data(), room.size(), parser_.wantsAll() ? MSG_WAITALL : 0);
         (void)co_await op;
         if (op.result() <= 0) {
@@ -69,6 +71,7 @@ Task<Error> Connection::run() {
             close(op.result() == 0 ? Error(Code::Unavailable, "the other side closed the connection") : kernelError(op.result()));
             break;
         }
+        if (parser_.wantsAll()) listener_.transferred(*this, began, static_cast<std::size_t>(op.result()));
         const auto ok = parser_.arrived(static_cast<std::size_t>(op.result()), *this);
         if (!ok) close(ok.error());
     }
@@ -173,6 +176,7 @@ void Connection::prepare() {
             {p.at ? const_cast<u8*>(p.at) : reinterpret_cast<u8*>(leaving_.staged.data()) + p.staged_from, p.size});
     firstVector_ = 0;
     sending_ = true;
+    leavingSince_ = ring_.now();
     sendRest();
 }
 
@@ -210,6 +214,7 @@ void Connection::complete(int result) {
             if (v.iov_len == 0) firstVector_++;
         }
         if (firstVector_ < vectors_.size() && open_) return sendRest();
+        if (open_ && running_) listener_.transferred(*this, leavingSince_, leaving_.bytes);
     } else if (result != -EINTR && result != -EAGAIN) {
         close(kernelError(result == 0 ? -EPIPE : result));
     } else if (open_) {

@@ -29,6 +29,8 @@ public:
         virtual Result<> received(Connection& connection, const FrameHeader& header, Message&& message) = 0;
         // An answer was refused because too many are held.
         virtual void crowded() {}
+        // So many bytes of one frame have arrived, or of one batch have left, between `began` and now.
+        virtual void transferred(const Connection& /*connection*/, Monotonic /*began*/, std::size_t /*bytes*/) {}
 
     protected:
         ~Listener() = default;
@@ -66,6 +68,7 @@ public:
     std::size_t outstanding() const { return outstanding_; }
 
     const Peer& peer() const { return peer_; }
+    bool loopback() const { return loopback_; }
     Ring& ring() { return ring_; }
 
 private:
@@ -97,6 +100,7 @@ private:
 
     Ring& ring_;
     int fd_;
+    const bool loopback_;
     Peer peer_;
     Listener& listener_;
     bool open_ = true, running_ = false, sending_ = false, soon_ = false;
@@ -106,6 +110,7 @@ private:
     Event progress_; // sent, answered or closed: look again
 
     Batch filling_, leaving_;
+    Monotonic leavingSince_;
     u64 fillingBatch_ = 1, startedBatch_ = 0;
     std::size_t queued_ = 0;
     std::shared_ptr<Unsent> all_;

@@ -163,6 +163,14 @@ void Server::crowded() {
         if (connection->stillFor() >= kMostStill) connection->close(Error(Code::Busy, "it does not read what it asked for"));
 }
 
+void Server::transferred(const Connection& connection, Monotonic began, std::size_t bytes) {
+    constexpr std::size_t kLarge = 192u << 10; // the buffers of a socket hide the time of smaller transfers
+    constexpr u64 kNsPerByte = 8;
+    if (bytes < kLarge || connection.loopback()) return;
+    const std::string_view address = connection.peer().address.text;
+    link_.add(began, ring_.now(), bytes * kNsPerByte, bodySum(address.substr(0, address.rfind(':'))));
+}
+
 void Server::recheckClients() {
     if (!options_.admit) return;
     for (const auto& [id, connection] : connections_) {

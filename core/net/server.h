@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 #include "core/async/sync.h"
+#include "core/base/pace.h"
 #include "core/net/connection.h"
 
 namespace skua::net {
@@ -82,12 +83,15 @@ public:
     std::size_t connections() const { return connections_.size(); }
     std::size_t unproven() const { return unproven_; }
     std::size_t unsentBytes() const { return unsent_->bytes; }
+    // Of large transfers from and to other machines, compared with a link of 1 Gbit/s.
+    const PaceMeter& link() const { return link_; }
 
 private:
     Task<> acceptLoop(int fd);
     Task<> serve(int fd, Address from);
     Result<> received(Connection& connection, const FrameHeader& header, Message&& message) override;
     void crowded() override;
+    void transferred(const Connection& connection, Monotonic began, std::size_t bytes) override;
 
     Ring& ring_;
     Credentials credentials_;
@@ -100,6 +104,7 @@ private:
     std::size_t unproven_ = 0;
     std::shared_ptr<Unsent> unsent_ = std::make_shared<Unsent>(); // Replies may outlive the Server
     Monotonic looked_;
+    PaceMeter link_;
     bool stopping_ = false;
     TaskGroup tasks_;
 };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <set>
 #include "core/data/geometry.h"
 #include "core/data/placement.h"
 
@@ -16,7 +17,7 @@ void Disks::install(const registry::ClusterMap& map) {
     std::vector<bool> taken(domains.size() + 1);
     takers_.clear();
     for (const registry::DiskRow& row : map.disks) {
-        const Disk disk{row.incarnation, row.state, of_server[row.server.value]};
+        const Disk disk{row.incarnation, row.state, of_server[row.server.value], row.disk_class};
         now[row.id.value] = disk;
         last_ = std::max(last_, row.id);
         if (row.state != registry::DiskState::kUp || taken[disk.domain]) continue;
@@ -28,10 +29,22 @@ void Disks::install(const registry::ClusterMap& map) {
     policy_ = map.policy;
 }
 
+void Disks::findRoom(const std::vector<registry::DiskHint>& hints) {
+    constexpr u64 kRoom = 4 * u64{kMaxBlock}; // twice what a disk needs to ask for repairs (blocks/work/repair.cc)
+    std::set<std::pair<std::string_view, u32>> found;
+    withRoom_.clear();
+    for (const registry::DiskHint& hint : hints) {
+        if (!takesBlocks(hint.id) || !hint.up || hint.free < kRoom) continue;
+        const std::string& disk_class = *classOf(hint.id);
+        if (found.emplace(disk_class, domain(hint.id)).second) withRoom_[disk_class].push_back(hint.id);
+    }
+}
+
 // Pressure ends retention, so only disks that say they are full may cause it. Silent and draining ones must not,
 // nor those that have stopped taking blocks after errors. These report no free space at all.
 void Disks::hear(const std::vector<registry::DiskHint>& hints) {
     reports_++;
+    findRoom(hints);
     std::vector<u64> free, size; // by failure domain
     std::size_t heard = 0, expected = 0;
     for (const registry::DiskHint& hint : hints) {
@@ -71,6 +84,17 @@ Standing Disks::standing(BlockServiceId disk) const {
         case registry::DiskState::kRemoved: return Standing::kLost;
         default: return Standing::kThere;
     }
+}
+
+const std::string* Disks::classOf(BlockServiceId disk) const {
+    const auto known = disks_.find(disk.value);
+    return known == disks_.end() ? nullptr : &known->second.disk_class;
+}
+
+std::span<const BlockServiceId> Disks::withRoom(const std::string& disk_class) const {
+    const auto found = withRoom_.find(disk_class);
+    if (found == withRoom_.end()) return {};
+    return found->second;
 }
 
 u32 Disks::domain(BlockServiceId disk) const {

@@ -2,6 +2,8 @@
 // different ones. One for all shards of a process, whose thread it belongs to; empty until the first map is there.
 #pragma once
 
+#include <map>
+#include <span>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -41,6 +43,10 @@ public:
     u32 domain(BlockServiceId disk) const;
     // Those that have a disk that takes blocks; in each a disk of that kind.
     const std::vector<BlockServiceId>& takers() const { return takers_; }
+    // Null: the disk is not known.
+    const std::string* classOf(BlockServiceId disk) const;
+    // Disks of this class that have lately reported room for repairs, one in each failure domain.
+    std::span<const BlockServiceId> withRoom(const std::string& disk_class) const;
     const Policy& policy() const { return policy_; } // the map's; its scheme follows the root directory's (root_scheme.h)
 
     // Every few seconds: what the disks of the installed map have reported.
@@ -54,15 +60,19 @@ public:
     bool metadataIsTight() const { return tight_; }
 
 private:
+    void findRoom(const std::vector<registry::DiskHint>& hints);
+
     struct Disk {
         Incarnation incarnation;
         registry::DiskState state{};
         u32 domain = 0;
+        std::string disk_class;
         friend bool operator==(const Disk&, const Disk&) = default;
     };
     std::unordered_map<u32, Disk> disks_; // never iterated
     std::vector<BlockServiceId> takers_;
-    BlockServiceId last_; // the highest that a map had
+    std::map<std::string, std::vector<BlockServiceId>> withRoom_; // by class
+    BlockServiceId last_;                                         // the highest that a map had
     u64 changes_ = 0, capacity_ = 0, reports_ = 0;
     Policy policy_;
     Pressure pressure_{};

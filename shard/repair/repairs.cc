@@ -31,6 +31,24 @@ std::string whyOf(const BlockRef& block, const Disks& disks) {
     return fmt::format("disk {} is being drained", block.service.value);
 }
 
+// A block stays in the class of its disk. If that disk is not known, the other blocks of the span tell the class.
+const std::string* classOfBlock(const SpanRecord& span, u8 index, const Disks& disks) {
+    const std::string* found = disks.classOf(span.blocks[index].service);
+    for (std::size_t i = 0; !found && i < span.blocks.size(); i++) found = disks.classOf(span.blocks[i].service);
+    return found;
+}
+
+// The block belongs on another class than that of `disk`, and a disk of that class can take it. A span that the next failure
+// would destroy does not wait for such a disk.
+bool isForAnotherClass(const SpanRecord& span, const Damage& damage, u8 index, const Disks& disks, BlockServiceId disk) {
+    const std::string* wanted = classOfBlock(span, index, disks);
+    if (!wanted || *wanted == *disks.classOf(disk) || (damage.missing > 0 && damage.spare(span) == 0)) return false;
+    const auto others = disks.withRoom(*wanted);
+    return std::ranges::any_of(others.first(std::min(others.size(), 2 * span.blocks.size())), [&](BlockServiceId other) {
+        return disks.takesBlocks(other) && blockFor(span, disks, other) == index;
+    });
+}
+
 } // namespace
 
 Damage damageOf(const SpanRecord& span, const Disks& disks) {
@@ -203,7 +221,7 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
                 continue;
             }
             const auto index = blockFor(*span, disks, taker.service);
-            if (!index) {
+            if (!index || isForAnotherClass(*span, damage, *index, disks, taker.service)) {
                 ++at;
                 continue;
             }

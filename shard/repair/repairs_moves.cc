@@ -61,6 +61,8 @@ TakeMoves::Reply Repairs::takeMoves(const store::Reader& rows, const Disks& disk
         for (std::size_t s = 0; s < std::min(taker.from.size(), kMostSources) && reply.moves.size() < most; s++) {
             const MoveSource& from = taker.from[s];
             if (from.percent <= taker.percent || disks.standing(from.service) != Standing::kThere) continue;
+            const std::string* from_class = disks.classOf(from.service);
+            if (!from_class || *from_class != *disks.classOf(taker.service)) continue;
             // One of each: so all that are full become emptier.
             const bool end = moveOne(rows, disks, taker, from, now, looks, reply.moves);
             reply.more = reply.more || !end;

@@ -49,6 +49,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Files have blocks on {{ $value }} dead disks"
+      - alert: SkuaDiskSlow
+        expr: max by (disk, server) (avg_over_time(skua_cluster_disk_slow[15m])) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Disk {{ $labels.disk }} of {{ $labels.server }} is much slower than the others; skua status says what to do"
+      - alert: SkuaServerSlow
+        expr: max by (server) (avg_over_time(skua_cluster_server_slow[15m])) > 0.5
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.server }} moves data much more slowly than the other servers; check its network link and its load"
       - alert: SkuaRepairBlocked
         expr: max(skua_cluster_blocked_spans) > 0
         for: 15m

@@ -9,6 +9,7 @@
 #include "client/cli/all.h"
 #include "core/base/config.h"
 #include "core/base/spelling.h"
+#include "core/data/disk_class.h"
 #include "core/data/geometry.h"
 
 namespace skua::cli {
@@ -62,6 +63,7 @@ Result<std::string> setValue(Policy& policy, const std::string& key, const std::
         return policy.scheme.empty() ? inherited : schemeText(policy.scheme, bytesText);
     }
     if (key == "class") {
+        TRY_OK(parseClassSteps(value));
         policy.disk_class = value;
         return none ? inherited : value;
     }
@@ -173,6 +175,25 @@ std::string tooWide(Client& client, const std::vector<SchemeStep>& scheme) {
     return "";
 }
 
+// Returns a line for each class that has too few failure domains for the spans that the policy sends there.
+std::string narrowClasses(Client& client, const Policy& policy) {
+    const auto steps = parseClassSteps(policy.disk_class);
+    std::string lines;
+    if (policy.disk_class.empty() || !steps) return lines;
+    for (const ClassStep& step : *steps) {
+        std::set<std::string> domains;
+        for (const Candidate& disk : client.services.candidates())
+            if (disk.disk_class == step.name && disk.writable) domains.insert(disk.domain);
+        const Geometry g = geometry::choose(policy, std::clamp<u64>(step.up_to, 1, geometry::maxSpan(policy)));
+        if (domains.size() < g.blocks())
+            lines += fmt::format(
+                "{}+{} needs {} failure domains, but {} have a disk of class {}, so other disks get blocks, too; "
+                "`skua status -v` shows the classes\n",
+                g.data, g.parity, g.blocks(), domains.size(), shownName(step.name));
+    }
+    return lines;
+}
+
 // The root has its own span from the start. Unless somebody has chosen another one, the span follows the scheme.
 void adjustSpan(Policy& own, const Policy& before, const std::vector<std::string>& settings) {
     const auto usualSpan = [](Policy policy) {
@@ -210,6 +231,8 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what,
                       enforced && settings.size() == 1 ? "" : "for new files ", changed, changed == 1 ? "y" : "ies"));
     if (names_quota && limited && !enforced) print(kQuotaTooEarly);
+    if (own.disk_class != policy.own.disk_class)
+        print(narrowClasses(client, geometry::inherit(own, geometry::inherit(policy.resolved, client.cluster.defaultPolicy()))));
     co_return Ok{};
 }
 

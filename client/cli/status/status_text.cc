@@ -253,9 +253,10 @@ std::string allDetails(const StatusReport& r) {
         text += fmt::format("server {} at {}: {}\n", textOf(s, "name"), textOf(s, "address"),
                             s["up"].get<bool>() ? "up" : "does not answer");
     for (const Json& d : f["disks"])
-        text += fmt::format("disk {} of {}: {}{}, {} of {} used{}\n", d["id"].get<u64>(), textOf(d, "server"), textOf(d, "state"),
-                            d["silent"].get<bool>() ? ", does not answer" : "", humanBytes(d["used"].get<u64>()),
-                            humanBytes(d["capacity"].get<u64>()),
+        text += fmt::format("disk {} of {}: {}{}, {} of {} used{}{}\n", d["id"].get<u64>(), textOf(d, "server"),
+                            textOf(d, "state"), d["silent"].get<bool>() ? ", does not answer" : "",
+                            humanBytes(d["used"].get<u64>()), humanBytes(d["capacity"].get<u64>()),
+                            textOf(d, "class").empty() ? "" : ", class " + shownName(textOf(d, "class")),
                             d.contains("folder") ? ", in " + shownName(textOf(d, "folder")) : "");
     for (const Json& g : f["groups"]) text += groupDetails(g);
     if (f.contains("upgrade")) {

@@ -17,6 +17,12 @@ TEST(Balance, ADiskTakesBlocksOnlyOfClearlyFullerOnes) {
     EXPECT_EQ(wanted.from[1].service, BlockServiceId{3});
 }
 
+TEST(Balance, OnlyDisksOfOneClassAreCompared) {
+    Fill flash = fill(2, 90);
+    flash.disk_class = "ssd";
+    EXPECT_TRUE(wantedBy(fill(1, 10), {flash}, true).from.empty());
+}
+
 TEST(Balance, ADiskThatHasBegunGoesOnUntilTheDifferenceIsSmall) {
     const std::vector<Fill> others = {fill(2, 50), fill(3, 50)};
     EXPECT_TRUE(wantedBy(fill(1, 42), others, false).from.empty());

@@ -23,7 +23,7 @@ struct World : ContentWorld {
             server.id = {id};
             server.domain = "d" + std::to_string(id % 100);
             map.servers.push_back(server);
-            map.disks.push_back({.id = {id}, .server = {id}, .disk_class = {}, .state = state, .incarnation = {1}});
+            map.disks.push_back({.id = {id}, .server = {id}, .disk_class = classes[id], .state = state, .incarnation = {1}});
         }
         disks->install(map);
     }
@@ -70,6 +70,7 @@ struct World : ContentWorld {
         return *reply;
     }
     std::map<u32, registry::DiskState> states = {{1, {}}, {2, {}}, {3, {}}, {4, {}}, {5, {}}, {6, {}}};
+    std::map<u32, std::string> classes;
     bool leads = false;
     Nobody nobody;
 };
@@ -98,6 +99,53 @@ TEST(Repairs, ADeadDisksBlocksGoToDisksOfOtherDomains) {
     EXPECT_EQ(w.progress().spans, 0);
     EXPECT_GT(w.progress().bytes_per_s, 0);
     EXPECT_EQ(w.problems(), "");
+}
+
+// Disks 1 to 4 are flash, and 5 and 6 hard disks. A file has copies on 1, 2 and 3.
+struct WorldWithClasses : World {
+    WorldWithClasses() {
+        for (const auto& [id, state] : states) classes[id] = id <= 4 ? "ssd" : "hdd";
+        install();
+        auto ids = reserve();
+        file(ids, "a", {4'096});
+        reportRoomOf4(u64{1} << 30);
+    }
+    void reportRoomOf4(u64 free, bool up = true) { disks->hear({{.id = {4}, .up = up, .free = free}}); }
+};
+
+TEST(Repairs, ABlockIsRepairedAndDrainedWithinItsClass) {
+    for (const auto state : {kDead, kDraining}) {
+        WorldWithClasses w;
+        w.set(2, state);
+        w.lead();
+        EXPECT_TRUE(w.take(5).empty());
+        EXPECT_EQ(w.take(4).size(), 1);
+    }
+}
+
+TEST(Repairs, AnotherClassTakesABlockThatItsOwnCannotTake) {
+    for (const bool full : {true, false}) {
+        WorldWithClasses w;
+        w.set(2, kDead);
+        w.reportRoomOf4(full ? kMaxBlock : u64{1} << 30, full);
+        w.lead();
+        EXPECT_EQ(w.take(5).size(), 1);
+    }
+}
+
+TEST(Repairs, TheLastCopyDoesNotWaitForItsClass) {
+    WorldWithClasses w;
+    w.set(2, kDead);
+    w.set(3, kDead);
+    w.lead();
+    EXPECT_EQ(w.take(5).size(), 1);
+}
+
+TEST(Repairs, RebalancingKeepsBlocksInTheirClass) {
+    WorldWithClasses w;
+    w.lead();
+    EXPECT_TRUE(w.move(5, {1}).empty());
+    EXPECT_EQ(w.move(4, {1}).size(), 1);
 }
 
 TEST(Repairs, TheMostEndangeredSpansComeFirst) {
