@@ -41,8 +41,16 @@ struct DirEntry {
     u64 cookie = 0; // of this entry: pass it to go on behind it
     std::string name;
     InodeId inode;
-    std::optional<Attributes> attributes; // where the inode lives in this shard
-    FIELDS(cookie, name, inode, attributes)
+    std::optional<Attributes> attributes;       // where the inode lives in this shard
+    std::optional<std::vector<Xattr>> xattrs{}; // all of them, if ReadDir asks, `attributes` are there, and they are short
+    FIELDS(cookie, name, inode, attributes, xattrs)
+    GROWN(7, 4)
+};
+// One state of a file's bytes.
+struct ContentVersion {
+    ContentId content;
+    Generation generation;
+    FIELDS(content, generation)
 };
 // How a name came to an end. Shards keep this from level 6 on.
 struct Ending {

@@ -460,6 +460,40 @@ struct PeekNotices {
     using Reply = Watch::Reply;
 };
 
+// Leases a directory that exists already. Conflict: other clients use it, or it cannot be leased. LockLost: the session has
+// ended.
+struct TakeLease {
+    MESSAGE(101, TakeLease)
+    SINCE(7)
+    InodeId dir;
+    u64 session = 0;
+    ReservationId reservation; // If it is not 0, `session` is an unused directory id of it, and begins a new session.
+    FIELDS(dir, session, reservation)
+    struct Reply {
+        Attributes attributes;
+        Wall now; // by the shard's clock
+        FIELDS(attributes, now)
+    };
+};
+struct LeasedName {
+    std::string name;
+    InodeId target; // 0: the coordinator has locked the name, so the holder must not decide about it
+    FIELDS(name, target)
+};
+inline constexpr std::size_t kMostLeasedNamesAtOnce = 4'096;
+// All names of a leased directory whose hashes lie in a range. TooLarge: there are too many. LockLost: the session has no lease.
+struct LeasedNames {
+    MESSAGE(48, LeasedNames)
+    SINCE(7)
+    InodeId dir;
+    u64 session = 0;
+    u64 first_hash = 0, last_hash = 0;
+    FIELDS(dir, session, first_hash, last_hash)
+    struct Reply {
+        std::vector<LeasedName> names;
+        FIELDS(names)
+    };
+};
 // Ends the lease on one directory.
 struct ReturnLease {
     MESSAGE(1, ReturnLease)
@@ -578,7 +612,7 @@ using Request =
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
                  ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                 CountUncommitted>;
+                 CountUncommitted, TakeLease, LeasedNames>;
 
 // Format's config.
 struct ShardConfig {

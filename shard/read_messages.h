@@ -34,8 +34,10 @@ struct ReadDir {
     MESSAGE(3, ReadDir)
     InodeId dir;
     u64 cookie = 0;
-    u32 limit = 0; // entries, 1..4096; a little more may come
-    FIELDS(dir, cookie, limit)
+    u32 limit = 0;       // entries, 1..4096; a little more may come
+    bool xattrs = false; // fill in DirEntry::xattrs
+    FIELDS(dir, cookie, limit, xattrs)
+    GROWN(7, 3)
     struct Reply {
         InodeId parent;
         std::vector<DirEntry> entries;
@@ -46,7 +48,9 @@ struct ReadDir {
 struct Open {
     MESSAGE(4, Open)
     InodeId inode;
-    FIELDS(inode)
+    std::optional<ContentVersion> known{}; // the client has these inline bytes
+    FIELDS(inode, known)
+    GROWN(7, 1)
     struct Reply {
         Attributes attributes;
         std::optional<Bytes> inline_bytes;
@@ -54,8 +58,9 @@ struct Open {
         bool more = false;
         ReadKey read_key{};
         std::vector<Patch> patches{}; // as in Spans
-        FIELDS(attributes, inline_bytes, spans, more, read_key, patches)
-        GROWN(5, 5)
+        bool as_known = false;        // `inline_bytes` are left out, because they are the `known` ones
+        FIELDS(attributes, inline_bytes, spans, more, read_key, patches, as_known)
+        GROWN(5, 5, 7, 6)
     };
 };
 struct Spans {
@@ -247,7 +252,9 @@ struct OpenNamed {
     InodeId dir;
     std::string name;
     InodeId inode;
-    FIELDS(dir, name, inode)
+    std::optional<ContentVersion> known{}; // as in Open
+    FIELDS(dir, name, inode, known)
+    GROWN(7, 3)
     using Reply = Open::Reply;
 };
 // A content, or a part of it, that has fewer intact blocks than it was written with.

@@ -85,6 +85,15 @@ void noteLook(Watchers& watchers, ClientId client, const Op& op, const Result<ty
     if constexpr (std::is_same_v<Op, ReadDir>) std::ranges::for_each(reply->entries, looked, &DirEntry::inode);
 }
 
+// The coordinator's steps do not say for which client it acts.
+template <class Op>
+void noteVisit(Visitors& visitors, const Reading& r, const Op& op) {
+    if constexpr (!std::is_same_v<Op, Step>)
+        eachInodeOf(op, [&](InodeId inode) {
+            if (inode.isDirectory()) visitors.note(r.client, inode, r.now.age);
+        });
+}
+
 // A full disk must not keep a holder from returning leases, or from removing files.
 bool onlyFrees(std::string_view batch) {
     Request request;
@@ -134,23 +143,25 @@ bool Shard::clientsMayAsk(std::string_view body) const {
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
                         Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                        CountUncommitted>(body) ||
+                        CountUncommitted, LeasedNames>(body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
                         RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases,
-                        FoldContent, SwapLocks, JoinQuota, ClaimSpace>(body);
+                        FoldContent, SwapLocks, JoinQuota, ClaimSpace, TakeLease>(body);
 }
 
 Result<> Shard::recallLeases(const Reading& reading, const Request& request) {
+    if (leading_) std::visit([&](const auto& op) { noteVisit(leading_->visitors, reading, op); }, request);
     const auto held = leases::inTheWay(reading, request);
     if (!held) return Ok{};
     if (leading_) {
+        leading_->visitors.recalled(held->dir, reading.now.age);
         leading_->watchers.tell(held->session.client, {NoticeKind::kRecall, held->dir, {}, {}});
         leading_->recalled = true;
         if (held->session.until <= reading.now.age) leading_->expired_leases.insert(held->token);
     }
     return Error(Code::Busy,
-                 "the mount that made this directory has not returned its lease yet; if that mount has failed, the lease ends "
+                 "a mount has not returned its lease on this directory yet; if that mount has failed, the lease ends "
                  "within 30 seconds");
 }
 
@@ -172,6 +183,9 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
                 if (leading_ && leading_->writers.several(now.age))
                     return Error(Code::NotSupported,
                                  "several clients write to this shard; ask the coordinator for new directories");
+            if constexpr (std::is_same_v<Op, TakeLease>)
+                if (leading_ && (leading_->visitors.shared(op.dir, now.age) || leading_->writers.several(now.age)))
+                    return Error(Code::Conflict, "other clients use " + show(op.dir) + " or its shard, so it is not leased");
             auto admitted = shard::admit<Op>(reading, op);
             if (!leading_) return admitted;
             if constexpr (std::is_same_v<Op, SetLock>)
@@ -250,9 +264,11 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
         return;
     }
     Context ctx{rows, now, command.client, command.request, command.server, command.own, *c, keys_, outcome.late, {}, {}};
-    // The leader may have admitted it before the lease was granted.
+    // The leader may have admitted it before the lease was granted. A client repeats its request after Locked, but the
+    // coordinator would take that for the outcome of its step.
     if (leases::inTheWay(ctx.reading(), request)) {
-        outcome.answer = raft::Answer{Error(Code::Locked, "another client has a lease on this directory"), {}};
+        const Code again = std::holds_alternative<Step>(request) ? Code::Busy : Code::Locked;
+        outcome.answer = raft::Answer{Error(again, "another client has a lease on this directory"), {}};
         return;
     }
     raft::Answer answer = std::visit([&](const auto& op) { return run(ctx, op); }, request);

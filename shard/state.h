@@ -19,6 +19,7 @@
 #include "shard/schema.h"
 #include "shard/sharing/lock_questions.h"
 #include "shard/sharing/locks.h"
+#include "shard/sharing/visitors.h"
 #include "shard/sharing/watchers.h"
 #include "shard/sharing/writers.h"
 #include "shard/space/quotas.h"
@@ -51,6 +52,7 @@ struct Leading {
     locks::Contention contention;
     LockQuestions questions;
     Writers writers;
+    Visitors visitors;
     Watchers watchers;
     bool recalled = false;        // since hasNews() was asked
     std::set<u64> expired_leases; // sessions that are in somebody's way

@@ -37,6 +37,7 @@ Task<> Features::askLevel(u32 wanted) {
     constexpr u32 kProbed = shard::CountUncommitted::kSince;
     const registry::GetLevels ask;
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
+    if (levels) ready_ = levels->ready;
     if (levels) level_ = std::min(levels->ready, kProbed - 1);
     if (levels && levels->ready >= kProbed && wanted >= kProbed) {
         const bool reached = co_await shardsHaveLevel();

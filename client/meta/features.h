@@ -17,6 +17,8 @@ public:
 
     // These never wait. They return false until the answer of the registry has arrived.
     bool has(Feature feature) { return hasLevel(levelFor(feature)); }
+    // For a feature of reads, which a shard answers as soon as its server knows them. This is true earlier than has().
+    bool serversKnow(Feature feature) { return has(feature) || ready_ >= levelFor(feature); }
     bool hasAll() { return hasLevel(kLevel); }
     // Asks the registry whether a feature that a shard has refused is about to begin, as it does in a new cluster.
     Task<bool> comesSoon(Feature feature);
@@ -30,7 +32,7 @@ private:
     Clock& clock_;
     Cluster& cluster_;
     net::GroupCaller& caller_;
-    u32 level_ = 0;
+    u32 level_ = 0, ready_ = 0;
     Monotonic askedAt_;
     TaskGroup tasks_;
 };

@@ -7,6 +7,7 @@ namespace skua::client {
 namespace {
 constexpr u64 kLeasesTrusted = 20 * kSecond, kLeasesIdle = 10 * kSecond;
 constexpr std::size_t kMostLeasedNames = 50'000; // also lets a large tree spread over the shards
+constexpr std::size_t kMostChangesKept = 50'000; // of committed decisions
 constexpr u64 kGatherFor = 20 * kMillisecond;
 constexpr u64 kBatchBytes = 1u << 20;
 constexpr u64 kOutstandingBytes = 8u << 20, kOutstandingFor = 5 * kSecond;
@@ -14,12 +15,12 @@ constexpr u64 kClocksAgree = kMinute; // as between servers
 constexpr u64 kResendAfter = 100 * kMillisecond;
 } // namespace
 
-LeaseSession::LeaseSession(Clock& clock, net::GroupCaller& caller, Watches& watches, InodeId first_dir, Lost lost)
+LeaseSession::LeaseSession(Clock& clock, net::GroupCaller& caller, Watches& watches, InodeId token, Lost lost)
     : clock_(clock),
       caller_(caller),
       watches_(watches),
-      shard_(first_dir.shard()),
-      token_(first_dir.value),
+      shard_(token.shard()),
+      token_(token.value),
       lost_(std::move(lost)),
       used_(clock.now()),
       watched_(used_),
@@ -60,19 +61,54 @@ void LeaseSession::answered(InodeId dir, const Result<shard::MakeDirHere::Reply>
     work_.pulse();
     const bool wanted = expected_.erase(dir) > 0;
     if (reply && reply->leased) {
-        session_.confirm(asked);
         if (wanted) tree_.lease(reply->attributes);
-        // Inodes would get their ctime from this clock, and backups rely on that time.
-        const u64 ours = clock_.wall().value, theirs = reply->attributes.birth.value;
-        if (std::max(ours, theirs) - std::min(ours, theirs) > kClocksAgree) close();
+        granted(asked, reply->attributes.birth);
     } else if (dir.value == token_) {
-        if (reply.code() == Code::OutcomeUnknown || !queue_.empty()) close();
-        else abandon(); // the shard knows no such session
+        notBegun(reply.code());
     }
 }
 
+void LeaseSession::expectTaken(InodeId dir) {
+    taking_[dir] = true;
+    making_++;
+    used_ = clock_.now();
+}
+
+void LeaseSession::answered(const shard::TakeLease& request, const Result<shard::TakeLease::Reply>& reply, Monotonic asked) {
+    making_--;
+    work_.pulse();
+    const bool wanted = taking_.extract(request.dir).mapped();
+    if (reply) {
+        granted(asked, reply->now);
+        if (!wanted || closing_) return giveBack(request.dir);
+        tree_.take(reply->attributes);
+        hasTaken_ = true;
+    } else if (request.reservation != ReservationId{}) {
+        notBegun(reply.code());
+    }
+}
+
+void LeaseSession::granted(Monotonic asked, Wall theirs) {
+    begun_ = true;
+    session_.confirm(asked);
+    // Inodes would get their ctime from this clock, and backups rely on that time.
+    const Wall ours = clock_.wall();
+    if (std::max(ours, theirs).value - std::min(ours, theirs).value > kClocksAgree) close();
+}
+
+void LeaseSession::notBegun(Code why) {
+    if (why == Code::OutcomeUnknown || !queue_.empty()) close();
+    else abandon(); // the shard knows no such session
+}
+
 void LeaseSession::giveBack(InodeId dir) {
-    if (closing_ || returning_.contains(dir)) return;
+    // The batch could overtake the TakeLease, so it is sent after the answer.
+    if (const auto taking = taking_.find(dir); taking != taking_.end()) {
+        taking->second = false;
+        return;
+    }
+    // The shard would refuse a batch of a session that has not begun. Such a recall is meant for an earlier one.
+    if (closing_ || returning_.contains(dir) || (!begun_ && !expected_.contains(dir))) return;
     expected_.erase(dir);
     returning_[dir] = tree_.release(dir);
     add({{}, shard::ReturnLease{dir}}, false);
@@ -80,8 +116,24 @@ void LeaseSession::giveBack(InodeId dir) {
     work_.pulse();
 }
 
-void LeaseSession::add(shard::Decision decision, bool acknowledged) {
+bool LeaseSession::changes(InodeId inode, u64 committed) const {
+    const auto last = lastChange_.find(inode);
+    return committed < forgotten_ || (last != lastChange_.end() && last->second > committed);
+}
+
+void LeaseSession::add(shard::Decision decision, bool acknowledged, InodeId ended) {
     used_ = clock_.now();
+    if (lastChange_.size() >= kMostChangesKept + 4 * queue_.size()) { // A decision concerns at most four inodes.
+        std::erase_if(lastChange_, [this](const auto& one) { return one.second <= committed_; });
+        forgotten_ = committed_;
+    }
+    const auto concerns = [this](InodeId inode) {
+        if (inode.none()) return;
+        lastChange_[inode] = committed_ + queue_.size() + 1;
+        if (taking_.contains(inode)) taking_[inode] = false; // The answer may have attributes from before this decision.
+    };
+    shard::eachInodeOf(decision, concerns);
+    concerns(ended);
     bytes_ += wire::wholeSizeOf(decision);
     queue_.push_back({std::move(decision), used_, acknowledged});
     if (queue_.size() == 1 || nextTurn() <= used_) work_.pulse();

@@ -21,11 +21,13 @@ class LeaseSession {
 public:
     // A decision that a program was told of will never be committed.
     using Lost = std::function<void(const shard::Decision&, const Error& why)>;
-    LeaseSession(Clock& clock, net::GroupCaller& caller, Watches& watches, InodeId first_dir, Lost lost);
+    LeaseSession(Clock& clock, net::GroupCaller& caller, Watches& watches, InodeId token, Lost lost);
     // Sends batches until the session has ended.
     Task<> run();
     void close();
     void abandon(); // nothing more is sent
+
+    bool abandoned() const { return session_.stopped(); }
 
     u64 token() const { return token_; }
     // Null: the leases cannot be relied on any more.
@@ -33,11 +35,18 @@ public:
     // Around a MakeDirHere outside the tree. The lease is ignored if it was recalled in between.
     void expect(InodeId dir);
     void answered(InodeId dir, const Result<shard::MakeDirHere::Reply>& reply, Monotonic asked);
-    bool holds(InodeId dir) const { return tree_.leased(dir) || expected_.contains(dir); }
+    // The same around a TakeLease. No decision about the directory may be outstanding.
+    void expectTaken(InodeId dir);
+    void answered(const shard::TakeLease& request, const Result<shard::TakeLease::Reply>& reply, Monotonic asked);
+    bool hasTaken() const { return hasTaken_; } // any directory, ever
+    bool holds(InodeId dir) const { return tree_.leased(dir) || expected_.contains(dir) || taking_.contains(dir); }
     void giveBack(InodeId dir);
 
-    // `acknowledged`: the program does not wait for the commit.
-    void add(shard::Decision decision, bool acknowledged);
+    // `acknowledged`: the program does not wait for the commit. `ended`: the inode that loses a name, if any.
+    void add(shard::Decision decision, bool acknowledged, InodeId ended = {});
+    u64 committed() const { return committed_; } // decisions
+    // False: none of the decisions after the first `committed` ones concerns the inode, or a name in it.
+    bool changes(InodeId inode, u64 committed) const;
     // Programs should wait for their commits, because too much is outstanding.
     bool behind() const;
     bool settled() const { return queue_.empty(); }
@@ -53,6 +62,8 @@ private:
         Monotonic since;
         bool acknowledged = false;
     };
+    void granted(Monotonic asked, Wall theirs);
+    void notBegun(Code why);
     Monotonic nextTurn() const;
     shard::CommitBatch nextBatch() const;
     Task<> takeTurn();
@@ -66,6 +77,9 @@ private:
     const Lost lost_;
     LeasedTree tree_;
     std::set<InodeId> expected_;
+    std::map<InodeId, bool> taking_;                          // true: the lease is still wanted
+    std::unordered_map<InodeId, u64> lastChange_;             // the number of a decision, from 1; its order decides nothing
+    u64 forgotten_ = 0;                                       // The changes of so many decisions have been dropped from it.
     std::map<InodeId, std::vector<shard::Notice>> returning_; // with what the caches drop when the shard has the lease back
     std::deque<Queued> queue_;
     u64 bytes_ = 0;                  // in the queue
@@ -73,7 +87,7 @@ private:
     u64 batches_ = 0, timeouts_ = 0;
     u64 making_ = 0; // directories that were expected, and not answered yet
     Monotonic used_, watched_;
-    bool closing_ = false, refused_ = false;
+    bool begun_ = false, hasTaken_ = false, closing_ = false, refused_ = false;
     Error failed_;
     Event work_, progress_;
     Session session_; // Its renewals are the batches.

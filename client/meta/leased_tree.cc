@@ -10,6 +10,12 @@ namespace skua::client {
 
 namespace {
 constexpr u32 kModeBits = 07777;
+constexpr u32 kHashBits = 62; // core/data/name_order.h
+// A directory that fits into the tree is read in few requests. Of a larger one, the tree reads little more than it needs.
+constexpr u32 kLargeDirectory = 16'384, kNamesInSlice = 512, kNamesInSliceOfLarge = 8;
+
+// Reads of an inode in another shard would not wait for this shard's batch, and would show the old link count.
+bool isElsewhere(InodeId inode, InodeId dir) { return !inode.none() && inode.shard() != dir.shard(); }
 
 Error noSuchName(const std::string& name) { return Error(Code::NotFound, "name " + name.substr(0, 120)); }
 
@@ -30,11 +36,35 @@ void LeasedTree::lease(const Attributes& empty_dir) {
     owned_[empty_dir.inode] = {empty_dir, empty_dir.parent};
 }
 
+void LeasedTree::take(const Attributes& existing_dir) {
+    lease(existing_dir);
+    Taken& taken = taken_[existing_dir.inode] = {0, {}, ++takings_};
+    const u32 most = existing_dir.entries > kLargeDirectory ? kNamesInSliceOfLarge : kNamesInSlice;
+    while ((existing_dir.entries >> taken.bits) > most) taken.bits++;
+}
+
+std::optional<LeasedTree::Slice> LeasedTree::missing(InodeId dir, const std::string& name) const {
+    const auto taken = taken_.find(dir);
+    if (taken == taken_.end()) return std::nullopt;
+    const u64 within = (u64{1} << (kHashBits - taken->second.bits)) - 1, first = hashOfName(name) & ~within;
+    if (taken->second.known.contains(first)) return std::nullopt;
+    return Slice{dir, first, first | within, taken->second.taking};
+}
+
+void LeasedTree::learn(const Slice& slice, const std::vector<shard::LeasedName>& names) {
+    const auto taken = taken_.find(slice.dir);
+    if (taken == taken_.end() || taken->second.taking != slice.taking) return;
+    if (!taken->second.known.insert(slice.first_hash).second) return; // The tree may have decided about its names since.
+    slices_++;
+    for (const shard::LeasedName& one : names) names_ += dirs_.at(slice.dir).emplace(one.name, one.target).second;
+}
+
 std::vector<shard::Notice> LeasedTree::release(InodeId dir) {
     const auto names = dirs_.extract(dir);
     if (!names) return {};
     owned_.erase(dir);
     names_ -= names.mapped().size();
+    if (const auto taken = taken_.extract(dir)) slices_ -= taken.mapped().known.size();
     std::vector<shard::Notice> notices{{shard::NoticeKind::kInode, dir, {}, {}}};
     for (const auto& [name, inode] : names.mapped()) {
         if (!inode.isDirectory()) owned_.erase(inode);
@@ -46,7 +76,7 @@ std::vector<shard::Notice> LeasedTree::release(InodeId dir) {
 
 std::optional<InodeId> LeasedTree::find(InodeId dir, const std::string& name) const {
     const auto names = dirs_.find(dir);
-    if (names == dirs_.end() || !checkName(name)) return std::nullopt;
+    if (names == dirs_.end() || !checkName(name) || missing(dir, name)) return std::nullopt;
     const auto found = names->second.find(name);
     if (found == names->second.end()) return InodeId{};
     if (found->second.none()) return std::nullopt;
@@ -119,12 +149,16 @@ LeasedTree::Local<shard::Lookup> LeasedTree::answer(const shard::Lookup& op) con
 
 LeasedTree::Local<shard::ReadDir> LeasedTree::answer(const shard::ReadDir& op) const {
     const auto names = dirs_.find(op.dir);
-    if (names == dirs_.end() || op.cookie >= kFirstCookie || names->second.size() >= op.limit) return std::nullopt;
+    if (names == dirs_.end() || taken(op.dir) || op.cookie >= kFirstCookie || names->second.size() >= op.limit)
+        return std::nullopt;
     shard::ReadDir::Reply reply{owned_.at(op.dir).dir, {}, true};
     for (const auto& [name, inode] : names->second) {
         if (inode.none()) return std::nullopt;
         reply.entries.push_back({hashOfName(name) + kFirstCookie, name, inode, {}});
-        if (const auto own = owned_.find(inode); own != owned_.end()) reply.entries.back().attributes = own->second.attributes;
+        const auto own = owned_.find(inode);
+        if (own == owned_.end()) continue;
+        reply.entries.back().attributes = own->second.attributes;
+        if (op.xattrs) reply.entries.back().xattrs.emplace();
     }
     std::ranges::sort(reply.entries, {}, &shard::DirEntry::cookie);
     return reply;
@@ -216,6 +250,11 @@ LeasedTree::Local<shard::RemoveDirHere> LeasedTree::decide(const shard::RemoveDi
     const auto there = find(op.dir, op.name);
     if (there && there->none()) return noSuchName(op.name);
     if (!there || !leased(*there)) return std::nullopt;
+    if (const auto taken = taken_.find(*there); taken != taken_.end()) {
+        if (owned_.at(*there).attributes.entries > 0) return Error(Code::NotEmpty);
+        // It may have a locked name.
+        if (taken->second.known.size() < u64{1} << taken->second.bits || !dirs_.at(*there).empty()) return std::nullopt;
+    }
     if (!dirs_.at(*there).empty()) return Error(Code::NotEmpty);
     remove(op.dir, op.name, now);
     release(*there);
@@ -224,7 +263,7 @@ LeasedTree::Local<shard::RemoveDirHere> LeasedTree::decide(const shard::RemoveDi
 
 LeasedTree::Local<shard::Unlink> LeasedTree::decide(const shard::Unlink& op, Wall now) {
     const auto there = find(op.dir, op.name);
-    if (!there || there->isDirectory()) return std::nullopt;
+    if (!there || there->isDirectory() || isElsewhere(*there, op.dir)) return std::nullopt;
     if (there->none() || (!op.expected.none() && *there != op.expected)) return noSuchName(op.name);
     remove(op.dir, op.name, now);
     dropLink(*there, now);
@@ -233,7 +272,7 @@ LeasedTree::Local<shard::Unlink> LeasedTree::decide(const shard::Unlink& op, Wal
 
 LeasedTree::Local<shard::RenameHere> LeasedTree::decide(const shard::RenameHere& op, Wall now) {
     const auto moved = find(op.from_dir, op.from_name), there = find(op.to_dir, op.to_name);
-    if (!moved || !there) return std::nullopt;
+    if (!moved || !there || isElsewhere(*there, op.to_dir)) return std::nullopt;
     if (moved->none() || (!op.moved.none() && *moved != op.moved)) return noSuchName(op.from_name);
     const bool same_dir = op.from_dir == op.to_dir;
     if (moved->isDirectory() && (!same_dir || !there->none())) return std::nullopt;

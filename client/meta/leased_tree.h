@@ -1,14 +1,19 @@
-// LeasedTree: the directories that a client has leased in one shard, with all their names. Pure.
+// LeasedTree: the directories that a client has leased in one shard, with their names. Pure.
 //
 // decide() and answer() give the reply that the shard would give. They return nothing, and change nothing, if only the shard can
 // tell. Every decision that succeeds here must succeed in the shard, too, with the same attributes.
 //
-// The tree also owns the attributes of inodes that were made in it, as long as all their names are in one leased directory.
-// No other client can know such an inode. Owned inodes have no extended attributes.
+// The tree knows all names of a directory that was made in it. A directory that was taken is divided into slices by the hashes
+// of its names, and the tree learns a slice when it first needs one of them. Until then it decides nothing in that slice, so what
+// the shard says of it is right, however many decisions are not committed yet.
+//
+// The tree also owns the attributes of its directories, and of inodes that were made in it, as long as all their names are in one
+// leased directory. No other client can know such an inode. Owned inodes have no extended attributes.
 #pragma once
 
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -22,8 +27,19 @@ public:
     using Local = std::optional<Result<typename Op::Reply>>;
 
     bool leased(InodeId dir) const { return dirs_.contains(dir); }
-    std::size_t size() const { return names_ + dirs_.size(); }
+    bool taken(InodeId dir) const { return taken_.contains(dir); }
+    std::size_t size() const { return names_ + slices_ + dirs_.size(); }
     void lease(const Attributes& empty_dir);
+    void take(const Attributes& existing_dir);
+    struct Slice {
+        InodeId dir;
+        u64 first_hash = 0, last_hash = 0;
+        u64 taking = 0; // tells this lease on the directory from earlier ones
+    };
+    // What the tree must learn before it can tell anything about this name.
+    std::optional<Slice> missing(InodeId dir, const std::string& name) const;
+    // `names`: what the shard has answered after missing() had returned the slice.
+    void learn(const Slice& slice, const std::vector<shard::LeasedName>& names);
     // Forgets a directory, and returns what the client's caches must drop.
     std::vector<shard::Notice> release(InodeId dir);
     void disown(InodeId file) { owned_.erase(file); }
@@ -62,10 +78,17 @@ private:
         Attributes attributes;
         InodeId dir; // where its names are
     };
-    // Neither of the unordered maps is ever iterated. A reserved name has an empty id.
+    struct Taken {
+        u32 bits = 0;        // of a hash, that number its slice
+        std::set<u64> known; // the first hashes of slices
+        u64 taking = 0;
+    };
+    // None of the unordered maps is ever iterated. A name that is reserved, or that the coordinator has locked, has an empty id.
     std::unordered_map<InodeId, std::map<std::string, InodeId>> dirs_;
     std::unordered_map<InodeId, Owned> owned_; // includes the leased directories
-    std::size_t names_ = 0;
+    std::unordered_map<InodeId, Taken> taken_;
+    std::size_t names_ = 0, slices_ = 0;
+    u64 takings_ = 0;
 };
 
 } // namespace skua::client

@@ -4,10 +4,12 @@
 
 namespace skua::client {
 
-void Leases::start(Commit commit, LeaseSession::Lost lost) {
+void Leases::start(Commit commit, LeaseSession::Lost lost, std::function<bool()> may_take) {
     leasing_ = true;
     commit_ = commit;
     lost_ = std::move(lost);
+    mayTake_ = std::move(may_take);
+    wishes_ = LeaseWishes(commit == Commit::kNow);
 }
 
 void Leases::close() {
@@ -33,6 +35,15 @@ LeasedTree* Leases::treeIn(ShardId shard) {
 bool Leases::holds(InodeId dir) {
     const LeasedTree* tree = treeIn(dir.shard());
     return tree && tree->leased(dir);
+}
+
+bool Leases::holdsNew(InodeId dir) {
+    const LeasedTree* tree = treeIn(dir.shard());
+    return tree && tree->leased(dir) && !tree->taken(dir);
+}
+
+bool Leases::anyTaken() const {
+    return std::ranges::any_of(sessions_, [](const auto& one) { return one.second->hasTaken(); });
 }
 
 void Leases::letGo(InodeId inode) {
@@ -78,10 +89,21 @@ void Leases::eachAcknowledged(const std::function<void(const shard::Decision&)>&
     for (const auto& [_, session] : sessions_) session->eachAcknowledged(visit);
 }
 
+Leases::SessionPtr Leases::beginSession(InodeId token) {
+    const auto session = std::make_shared<LeaseSession>(clock_, caller_, watches_, token, lost_);
+    sessions_[token.shard()] = session;
+    tasks_.spawn(run(token.shard(), session));
+    return session;
+}
+
 Task<> Leases::run(ShardId shard, SessionPtr session) {
     co_await session->run();
-    sessions_.erase(shard);
+    forget(shard, session);
     co_return Ok{};
+}
+
+void Leases::forget(ShardId shard, const SessionPtr& session) {
+    if (sessionIn(shard) == session) sessions_.erase(shard);
 }
 
 Task<Result<>> Leases::makeWay(SessionPtr session) {
@@ -107,10 +129,7 @@ Task<Result<shard::MakeDirHere::Reply>> Leases::send(GroupId group, shard::MakeD
     const std::vector<InodeId> parent{request.dir};
     CO_TRY_OK(co_await makeWayFor(group, parent));
     const ShardId shard = request.dir.shard();
-    if (leasing_ && !sessions_.contains(shard)) {
-        sessions_[shard] = std::make_shared<LeaseSession>(clock_, caller_, watches_, request.inode, lost_);
-        tasks_.spawn(run(shard, sessions_[shard]));
-    }
+    if (leasing_ && !sessions_.contains(shard)) beginSession(request.inode);
     const SessionPtr session = treeIn(shard) ? sessionIn(shard) : nullptr;
     request.lease = session ? session->token() : 0;
     if (session) session->expect(request.inode);

@@ -73,8 +73,15 @@ Task<Result<std::vector<std::optional<Attributes>>>> Metadata::getAttrs(std::vec
 }
 
 Task<Result<shard::ReadDir::Reply>> Metadata::readDir(InodeId dir, u64 cookie, u32 limit, bool attributes) {
-    shard::ReadDir request{dir, cookie, limit};
-    CO_TRY(auto reply, co_await leases_.query(groupOf(dir.shard()), request));
+    return list({dir, cookie, limit}, attributes);
+}
+
+Task<Result<shard::ReadDir::Reply>> Metadata::readDirFully(InodeId dir, u64 cookie, u32 limit) {
+    return list({dir, cookie, limit, features_.serversKnow(Feature::kFewerReads)}, true);
+}
+
+Task<Result<shard::ReadDir::Reply>> Metadata::list(shard::ReadDir request, bool attributes) {
+    CO_TRY(auto reply, co_await leases_.query(groupOf(request.dir.shard()), request));
     if (!attributes) co_return reply;
     std::vector<InodeId> elsewhere;
     std::vector<std::size_t> places;
@@ -89,8 +96,8 @@ Task<Result<shard::ReadDir::Reply>> Metadata::readDir(InodeId dir, u64 cookie, u
     co_return reply;
 }
 
-Task<Result<shard::Open::Reply>> Metadata::open(InodeId inode) {
-    shard::Open request{inode};
+Task<Result<shard::Open::Reply>> Metadata::open(InodeId inode, Known known) {
+    shard::Open request{inode, known};
     co_return co_await leases_.query(groupOf(inode.shard()), request);
 }
 

@@ -69,9 +69,13 @@ public:
     Task<Result<std::vector<std::optional<Attributes>>>> getAttrs(std::vector<InodeId> inodes); // shards in parallel
     // `attributes`: those of entries that live elsewhere are fetched too (a vanished one stays empty).
     Task<Result<shard::ReadDir::Reply>> readDir(InodeId dir, u64 cookie, u32 limit, bool attributes = false);
-    Task<Result<shard::Open::Reply>> open(InodeId inode);
+    // The same with attributes, and with extended ones where the shard tells them.
+    Task<Result<shard::ReadDir::Reply>> readDirFully(InodeId dir, u64 cookie, u32 limit);
+    // `known`: see shard::Open. It needs Feature::kFewerReads.
+    using Known = std::optional<shard::ContentVersion>;
+    Task<Result<shard::Open::Reply>> open(InodeId inode, Known known = std::nullopt);
     // Stale: the name refers to another inode by now, or to none.
-    Task<Result<shard::Open::Reply>> openNamed(InodeId dir, std::string name, InodeId inode);
+    Task<Result<shard::Open::Reply>> openNamed(InodeId dir, std::string name, InodeId inode, Known known = std::nullopt);
     Task<Result<>> checkNamed(InodeId dir, std::string name, InodeId inode);
     Task<Result<shard::Spans::Reply>> spans(ContentId content, Generation generation, u64 from, u32 limit);
     Task<Result<std::vector<shard::PatchedWindow>>> patched(ContentId content);
@@ -139,6 +143,7 @@ private:
     // Sends a request that makes an inode, with a new id. It takes another one if the reservation has expired.
     template <class R>
     Task<Result<Attributes>> makeHere(R request, InodeType type);
+    Task<Result<shard::ReadDir::Reply>> list(shard::ReadDir request, bool attributes);
     Task<> checkInto(InodeId dir, std::string name, InodeId inode, Result<>& result);
     Task<> touchMoved(InodeId moved);
     Task<Result<>> walkPolicy(InodeId dir, Policy parent, bool with_files, u64& changed, u32 depth);

@@ -19,9 +19,9 @@ Task<> Metadata::checkInto(InodeId dir, std::string name, InodeId inode, Result<
     co_return Ok{};
 }
 
-Task<Result<shard::Open::Reply>> Metadata::openNamed(InodeId dir, std::string name, InodeId inode) {
+Task<Result<shard::Open::Reply>> Metadata::openNamed(InodeId dir, std::string name, InodeId inode, Known known) {
     if (dir.shard() == inode.shard()) {
-        shard::OpenNamed request{dir, name, inode};
+        shard::OpenNamed request{dir, name, inode, known};
         auto reply = co_await leases_.query(groupOf(dir.shard()), request);
         if (reply.code() != Code::Invalid) co_return reply;
         // A server of an earlier release does not know this request.
@@ -29,7 +29,7 @@ Task<Result<shard::Open::Reply>> Metadata::openNamed(InodeId dir, std::string na
     Result<> named = Ok{};
     TaskGroup meanwhile;
     meanwhile.spawn(checkInto(dir, std::move(name), inode, named));
-    auto reply = co_await open(inode);
+    auto reply = co_await open(inode, known);
     (void)co_await meanwhile.all();
     if (!named) co_return named.error();
     co_return reply;
@@ -51,7 +51,7 @@ Task<Result<Attributes>> Metadata::makeHere(R request, InodeType type) {
 
 Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode, Owner owner) {
     CO_TRY_OK(checkName(name));
-    if (leases_.holds(dir) || (dir != kRoot && features_.has(Feature::kShardDirectories) && spread_.stays(dir))) {
+    if (leases_.holdsNew(dir) || (dir != kRoot && features_.has(Feature::kShardDirectories) && spread_.stays(dir))) {
         const shard::MakeDirHere here{dir, name, {}, {}, mode & 07777, owner.uid, owner.gid};
         auto made = co_await makeHere(here, InodeType::kDirectory);
         if (made && policies_.contains(dir.value) && policies_.size() < kMostPolicies)
@@ -154,7 +154,8 @@ Task<Result<InodeId>> Metadata::rename(InodeId from_dir, std::string from_name, 
         if (there && !there->inode.isDirectory()) (void)co_await hold(there->inode);
     }
     // The coordinator moves one directory at a time. A read recalls the lease first, so that other moves do not wait for that.
-    const bool maybe_leased = moved.isDirectory() && (moved.counter() & InodeId::kByShard);
+    const bool maybe_leased =
+        moved.isDirectory() && ((moved.counter() & InodeId::kByShard) || features_.has(Feature::kTakenLeases));
     if (maybe_leased) (void)co_await getPolicy(moved);
     cdc::Rename request{from_dir, from_name, to_dir, to_name, moved, flags.no_replace};
     CO_TRY(auto reply, co_await leases_.mutate(kCoordinatorGroup, request));

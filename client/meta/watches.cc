@@ -10,6 +10,7 @@ constexpr u64 kPollLasts = 9 * kSecond;          // the shard answers after 8 s
 constexpr u64 kBetweenPolls = 10 * kMillisecond; // notices of a busy directory gather meanwhile
 constexpr u64 kAfterRefusal = 2 * kSecond;       // for example by a server of an earlier release
 constexpr u64 kRepeatAfter = 20 * kMillisecond;  // by then the kernel has taken in an answer
+constexpr u64 kBeginsWithin = 250 * kMillisecond;
 constexpr u64 kCatchUpWithin = kSecond;
 constexpr u64 kLookForAnswers = 200 * kMicrosecond;
 constexpr std::size_t kMostToRepeat = 65'536;
@@ -28,8 +29,9 @@ void Watches::stop() {
 }
 
 Watches::Asking::Asking(Watches& watches, ShardId shard) {
-    if (!watches.started_) return;
     OfShard& s = watches.shards_[shard];
+    s.unwatched = s.unwatched || !watches.started_;
+    if (!watches.started_) return;
     s.used = watches.clock_.now();
     s.usedSinceGap = true;
     number_ = ++watches.requests_;
@@ -45,6 +47,22 @@ Watches::Asking::~Asking() {
 void Watches::keep(ShardId shard) {
     shards_[shard].kept++;
     const Asking begins(*this, shard);
+    if (beginning(shard)) shards_[shard].unwatched = true;
+}
+
+bool Watches::beginning(ShardId shard) const {
+    const auto found = shards_.find(shard);
+    return found != shards_.end() && found->second.beginsBy;
+}
+
+Task<> Watches::begun(ShardId shard) {
+    OfShard& s = shards_[shard];
+    if (s.beginsBy && clock_.now() < *s.beginsBy) {
+        auto answered = s.heard.wait(clock_, s.beginsBy->value - clock_.now().value);
+        (void)co_await answered;
+    }
+    if (s.beginsBy) s.unwatched = true;
+    co_return Ok{};
 }
 
 bool Watches::alive(ShardId shard) const {
@@ -69,17 +87,19 @@ bool Watches::passOn(const shard::Notice& notice) {
 Task<> Watches::poll(ShardId shard) {
     OfShard& s = shards_[shard];
     shard::Watch request;
+    s.beginsBy = Monotonic{clock_.now().value + kBeginsWithin};
     while (started_ && (s.kept > 0 || !s.underWay.empty() || clock_.now().value < s.used.value + kWatchAfterUse)) {
         auto reply = co_await caller_.query(groupOf(shard), request, true);
         if (!reply) {
             s.aliveUntil = {};
+            if (std::exchange(s.beginsBy, std::nullopt)) s.heard.pulse();
             co_await pause(kAfterRefusal);
             continue;
         }
         request.cursor = reply->cursor;
         s.aliveUntil = {clock_.now().value + kPollLasts};
         const auto requests = std::erase_if(reply->notices, [this](const shard::Notice& notice) { return passOn(notice); });
-        tell(shard, reply->notices, reply->gap);
+        hear(shard, *reply);
         s.cursor = reply->cursor;
         s.heard.pulse();
         if (requests > 0) continue; // a client that walks a tree needs the next directory at once
@@ -88,7 +108,16 @@ Task<> Watches::poll(ShardId shard) {
     }
     s.aliveUntil = {};
     s.polling = false;
+    s.polledBefore = true;
     co_return Ok{};
+}
+
+// The first reply always reports a gap. If all requests have waited for it, it concerns only what is left from an earlier watch.
+void Watches::hear(ShardId shard, const shard::Watch::Reply& reply) {
+    OfShard& s = shards_[shard];
+    const bool first = std::exchange(s.beginsBy, std::nullopt).has_value(), unwatched = std::exchange(s.unwatched, false);
+    if (!first || unwatched) tell(shard, reply.notices, reply.gap);
+    else if (s.polledBefore) deliver(shard, {{}, true});
 }
 
 void Watches::deliver(ShardId shard, const News& news) {

@@ -3,6 +3,9 @@
 // There is one long poll for each shard that this client has used in the last minute, or in which it has locks; an idle client
 // sends nothing. A notice can overtake the answer to an earlier request, which then puts old attributes into the cache. So the
 // listener hears each notice twice: at once, and again when all requests that were under way have been answered.
+//
+// A shard remembers what a client looks at only from its first poll on. Requests wait for the answer to that poll, because
+// otherwise the client would have to drop what they bring.
 #pragma once
 
 #include <functional>
@@ -40,6 +43,9 @@ public:
         std::set<u64>* underWay_ = nullptr;
         u64 number_ = 0;
     };
+    // While an Asking lives: the request should await begun() before it is sent. That waits at most a quarter of a second.
+    bool beginning(ShardId shard) const;
+    Task<> begun(ShardId shard);
     // The watch of this shard goes on until letGo() has been called as often as keep().
     void keep(ShardId shard);
     void letGo(ShardId shard) { shards_[shard].kept--; }
@@ -58,7 +64,9 @@ private:
     };
     struct OfShard {
         Monotonic used, aliveUntil;
-        bool polling = false, repeating = false;
+        std::optional<Monotonic> beginsBy; // The first poll is under way, and requests wait for it until then.
+        bool unwatched = false;            // A request has not waited for it.
+        bool polling = false, repeating = false, polledBefore = false;
         std::set<u64> underWay;
         News toRepeat, beingRepeated;
         u64 cursor = 0; // the listener has heard everything up to it
@@ -67,6 +75,7 @@ private:
         Event heard, hurry; // pulsed: a poll has been answered; the next one must not wait
     };
     Task<> poll(ShardId shard);
+    void hear(ShardId shard, const shard::Watch::Reply& reply);
     Task<> repeat(ShardId shard);
     Task<> catchUpWith(ShardId shard);
     Task<bool> hearPending(ShardId shard, u64 until);

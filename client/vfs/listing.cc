@@ -9,6 +9,7 @@ namespace {
 
 constexpr u32 kPageOfNames = 1000;
 constexpr u64 kListingLasts = 10 * kSecond;
+constexpr u64 kAheadLasts = kSecond;
 constexpr std::size_t kDots = 2;
 constexpr std::size_t kNamesKept = 20'000; // behind the one that is listed, at least half of it
 
@@ -20,6 +21,7 @@ void Listing::begin() {
     first_ = 0;
     ours_.clear();
     cookie_ = 2;
+    next_.reset();
     begun_ = true;
     end_ = false;
     items_.push_back({".", node_->id, std::nullopt, 0});
@@ -30,18 +32,44 @@ void Listing::begin() {
     }
 }
 
+// `request.xattrs` stands for all attributes here.
+Task<> Listing::fetch(Vfs& vfs, shard::ReadDir request, std::shared_ptr<Page> into) {
+    client::Metadata& metadata = vfs.client.metadata;
+    const client::Watches::Asking asking(metadata.watches(), request.dir.shard());
+    co_await metadata.watches().begun(request.dir.shard()); // The beginning of a watch may outdate all earlier ticks.
+    into->tick = vfs.nodes.tick();
+    into->at = vfs.clock.now().value;
+    if (request.xattrs) into->reply = co_await metadata.readDirFully(request.dir, request.cookie, request.limit);
+    else into->reply = co_await metadata.readDir(request.dir, request.cookie, request.limit);
+    into->done.set();
+    co_return Ok{};
+}
+
+void Listing::fetchNext(bool attributes) {
+    next_ = std::make_shared<Page>();
+    vfs_.start(fetch(vfs_, {node_->id, cookie_, kPageOfNames, attributes}, next_));
+}
+
 Task<Result<>> Listing::more(bool attributes) {
-    const u64 tick = vfs_.nodes.tick(), asked = vfs_.clock.now().value;
-    CO_TRY(auto page, co_await vfs_.client.metadata.readDir(node_->id, cookie_, kPageOfNames, attributes));
+    // A reader that has paused gets neither old names nor an old error.
+    if (next_ && next_->done.isSet() && (!next_->reply || vfs_.clock.now().value > next_->at + kAheadLasts)) next_.reset();
+    if (!next_) fetchNext(attributes);
+    const std::shared_ptr<Page> fetched = std::exchange(next_, nullptr);
+    auto waiting = fetched->done.wait();
+    (void)co_await waiting;
+    CO_TRY(auto page, std::move(fetched->reply));
+    for (const auto& entry : page.entries) cookie_ = std::max(cookie_, entry.cookie);
+    end_ = page.end || page.entries.empty();
+    if (!end_) fetchNext(attributes);
     for (auto& entry : page.entries) {
-        cookie_ = std::max(cookie_, entry.cookie);
         if (!vfs_.options.read_only && Whiteout::left(entry, vfs_.now())) {
             (void)co_await vfs_.client.metadata.unlink(node_->id, entry.name, entry.inode);
         }
         if (Whiteout::hidden(entry)) continue;
-        if (!ours_.contains(entry.name)) items_.push_back({std::move(entry.name), entry.inode, entry.attributes, tick, asked});
+        if (!ours_.contains(entry.name))
+            items_.push_back(
+                {std::move(entry.name), entry.inode, entry.attributes, fetched->tick, fetched->at, std::move(entry.xattrs)});
     }
-    end_ = page.end || page.entries.empty();
     co_return Ok{};
 }
 
@@ -63,6 +91,7 @@ NodePtr Listing::take(const Item& item) {
     } else {
         node = vfs_.nodes.looked(item.inode, *item.attributes, node_->id, item.name);
         node->heardAt = item.at;
+        if (item.xattrs) node->listed = {item.attributes->ctime, *item.xattrs};
     }
     return node;
 }

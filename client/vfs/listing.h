@@ -17,6 +17,7 @@ public:
         std::optional<Attributes> attributes;
         u64 tick = 0; // when it was heard
         u64 at = 0;   // the same by the clock
+        std::optional<std::vector<shard::Xattr>> xattrs{};
     };
     // Gets an item and the offset behind it. False: it does not take the item, and wants no more.
     using Visit = std::function<bool(const Item&, u64 next)>;
@@ -31,6 +32,13 @@ public:
     Task<> close();
 
 private:
+    struct Page {
+        u64 tick = 0, at = 0; // as in Item
+        Result<shard::ReadDir::Reply> reply = Error(Code::Unavailable);
+        Event done;
+    };
+    static Task<> fetch(Vfs& vfs, shard::ReadDir request, std::shared_ptr<Page> into);
+    void fetchNext(bool attributes);
     void begin();
     Task<Result<>> more(bool attributes);
 
@@ -39,6 +47,7 @@ private:
     std::deque<Item> items_; // from first_ on; what was listed long ago is forgotten
     u64 first_ = 0, cookie_ = 2;
     std::set<std::string> ours_; // already listed as pending
+    std::shared_ptr<Page> next_; // It is fetched while the reader takes in the one before it.
     bool begun_ = false, end_ = false;
     Semaphore lock_{1};
 };

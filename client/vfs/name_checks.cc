@@ -23,10 +23,43 @@ Task<Result<>> checkAll(Vfs& vfs, NodePtr node, std::vector<Name> names) {
     co_return all;
 }
 
+Task<Result<>> checkDirectories(Call& call, NodePtr node, std::string target) {
+    auto in_place = co_await call.checkDirectories(std::move(node));
+    if (!in_place) call.refusedAsStale(std::move(target)); // The call is repeated only once, also for the node's own names.
+    co_return in_place;
+}
+
+Task<Result<shard::Open::Reply>> openChecked(Vfs& vfs, Call& call, NodePtr node, client::Metadata::Known known) {
+    if (!call.cachesNames()) co_return co_await vfs.client.metadata.open(node->id, known);
+    const std::string no_target;
+    CO_TRY_OK(co_await checkDirectories(call, node, no_target));
+    Result<shard::Open::Reply> reply = stale(*node);
+    if (auto names = vfs.nodes.usableNames(*node); names && names->empty()) {
+        reply = co_await vfs.client.metadata.open(node->id, known);
+    } else if (names) {
+        const Name one = std::move(names->back());
+        names->pop_back();
+        Result<> others = Ok{};
+        if (!names->empty()) others = co_await checkAll(vfs, node, std::move(*names));
+        if (others) reply = co_await vfs.client.metadata.openNamed(one.dir, one.name, node->id, known);
+        else reply = others.error();
+    }
+    const bool repeated = call.repeated("");
+    if (repeated && (reply.code() == Code::Stale || reply.code() == Code::NotFound)) {
+        reply = co_await vfs.client.metadata.open(node->id, known);
+    }
+    // It is gone since the front end looked it up, which then looks again, and finds what is there instead.
+    if (!repeated && reply.code() == Code::NotFound) reply = stale(*node);
+    if (!repeated && reply.code() == Code::Stale) call.refusedAsStale("");
+    co_return reply;
+}
+
 } // namespace
 
 Task<Result<>> checkNames(Vfs& vfs, Call& call, NodePtr node, std::string target) {
-    if (node->oursAlone() || !call.cachesNames()) co_return Ok{};
+    if (!call.cachesNames()) co_return Ok{};
+    CO_TRY_OK(co_await checkDirectories(call, node, target));
+    if (node->oursAlone()) co_return Ok{};
     Result<> named = stale(*node);
     if (auto names = vfs.nodes.usableNames(*node)) named = co_await checkAll(vfs, node, std::move(*names));
     const bool repeated = call.repeated(target);
@@ -45,25 +78,13 @@ Task<Result<>> checkNamesUnlessOpen(Vfs& vfs, Call& call, NodePtr node) {
 }
 
 Task<Result<shard::Open::Reply>> openByName(Vfs& vfs, Call& call, NodePtr node) {
-    if (!call.cachesNames()) co_return co_await vfs.client.metadata.open(node->id);
-    Result<shard::Open::Reply> reply = stale(*node);
-    if (auto names = vfs.nodes.usableNames(*node); names && names->empty()) {
-        reply = co_await vfs.client.metadata.open(node->id);
-    } else if (names) {
-        const Name one = std::move(names->back());
-        names->pop_back();
-        Result<> others = Ok{};
-        if (!names->empty()) others = co_await checkAll(vfs, node, std::move(*names));
-        if (others) reply = co_await vfs.client.metadata.openNamed(one.dir, one.name, node->id);
-        else reply = others.error();
-    }
-    const bool repeated = call.repeated("");
-    if (repeated && (reply.code() == Code::Stale || reply.code() == Code::NotFound)) {
-        reply = co_await vfs.client.metadata.open(node->id);
-    }
-    // It is gone since the front end looked it up, which then looks again, and finds what is there instead.
-    if (!repeated && reply.code() == Code::NotFound) reply = stale(*node);
-    if (!repeated && reply.code() == Code::Stale) call.refusedAsStale("");
+    const auto kept = vfs.smallFiles.find(node->id);
+    client::Metadata::Known known;
+    if (kept) known = kept->version;
+    CO_TRY(auto reply, co_await openChecked(vfs, call, node, known));
+    if (reply.as_known && !kept) co_return Error(Code::Corrupt, "the shard has left out the bytes of " + node->name);
+    if (reply.as_known) reply.inline_bytes = kept->bytes;
+    else if (vfs.client.metadata.features().serversKnow(Feature::kFewerReads)) vfs.smallFiles.opened(reply);
     co_return reply;
 }
 

@@ -190,8 +190,7 @@ Task<Result<>> Names::rmdir(const Call& call, NodePtr dir, std::string name) {
     }
     if (victim && vfs_.nodes.anyPendingIn(victim->id)) co_return Error(Code::NotEmpty, name);
     if (victim) co_await vfs_.directoryHolds.settle(victim->id);
-    client::Leases& leases = vfs_.client.metadata.leases();
-    if (victim && !leases.holds(dir->id)) leases.letGo(victim->id); // faster than a recall
+    if (victim) { CO_TRY_OK(co_await vfs_.client.metadata.leases().beforeRemoving(dir->id, victim->id)); }
     const Remover remover = vfs_.front.remover(vfs_.client, call.pid());
     auto done = co_await vfs_.client.metadata.rmdir(dir->id, name, remover);
     vfs_.attributes.changed(dir);

@@ -43,6 +43,10 @@ public:
         u64 until = 0, changes = 0;   // how long they are trusted; how often this client has changed them
         bool any() const { return !access.empty() || !defaults.empty(); }
     };
+    struct Listed { // all extended attributes, from a listing
+        Wall ctime; // They hold as long as the inode has this one.
+        std::vector<shard::Xattr> xattrs;
+    };
     struct Draft { // what the first commit of a pending node needs
         client::NewId newId;
         bool contentUsed = false;                 // newId's content went into a commit that failed
@@ -84,6 +88,7 @@ public:
     u64 bareUntil = 0;     // it was made here, and until then it is taken to have no xattrs
     u64 changed = 0;       // Nodes::tick() of the last change made here: of attributes, of names in it
     Acls acls;
+    std::optional<Listed> listed;
 
     // commit/commits.h takes these to the servers.
     Draft draft;

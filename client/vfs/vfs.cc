@@ -34,7 +34,8 @@ void Vfs::startBackground() {
     if (options.leases)
         client.metadata.leases().start(
             options.async_close ? client::Commit::kLater : client::Commit::kNow,
-            [this](const shard::Decision& decision, const Error& why) { decisionLost(*this, decision, why); });
+            [this](const shard::Decision& decision, const Error& why) { decisionLost(*this, decision, why); },
+            [this] { return client.metadata.features().has(Feature::kTakenLeases); });
     tasks_.spawn(learnLevel());
     tasks_.spawn(commits.renewHolds());
     tasks_.spawn(keepSpaceKnown());

@@ -20,6 +20,7 @@
 #include "client/vfs/locks/closed_holders.h"
 #include "client/vfs/names.h"
 #include "client/vfs/options.h"
+#include "client/vfs/small_files.h"
 #include "client/vfs/space_account.h"
 
 namespace skua::vfs {
@@ -51,6 +52,7 @@ public:
     u64 lastFile = 0;
     Nodes nodes;
     Memory memory;
+    SmallFiles smallFiles;
     Closes closes;
     Losses losses;
     AttributeCache attributes{*this};

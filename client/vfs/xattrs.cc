@@ -15,10 +15,23 @@ namespace {
 
 std::string& placeOf(Node::Acls& acls, const std::string& name) { return name == kAccessAcl ? acls.access : acls.defaults; }
 
+// Null: the shard has to be asked. What a listing has brought is as fresh as the node's attributes, because a change moves ctime.
+const std::vector<shard::Xattr>* knownXattrs(Vfs& vfs, const Node& node) {
+    if (node.oursAlone()) return &node.xattrs.all();
+    const bool valid = node.listed && node.listed->ctime == node.attributes.ctime && vfs.attributes.fresh(node) > 0;
+    return valid ? &node.listed->xattrs : nullptr;
+}
+
+void xattrsChanged(Vfs& vfs, const NodePtr& node) {
+    vfs.attributes.changed(node); // its ctime is another
+    node->listed.reset();
+    node->bareUntil = 0;
+}
+
 Task<Result<Node::Acls>> aclsOf(Vfs& vfs, NodePtr node) {
     Node::Acls acls;
-    if (node->oursAlone()) {
-        for (const shard::Xattr& xattr : node->xattrs.all())
+    if (const auto* known = knownXattrs(vfs, *node)) {
+        for (const shard::Xattr& xattr : *known)
             if (isAcl(xattr.name)) placeOf(acls, xattr.name) = xattr.value.value;
         co_return acls;
     }
@@ -55,7 +68,8 @@ Task<Result<>> storeAcl(Vfs& vfs, NodePtr node, std::string name, std::string va
         done = co_await vfs.client.metadata.setXattr(node->id, name, value, shard::XattrMode::kAny);
     }
     node->acls.changes++;
-    node->heardAt = node->bareUntil = node->acls.until = 0;
+    node->acls.until = 0;
+    xattrsChanged(vfs, node);
     co_return done;
 }
 
@@ -125,10 +139,10 @@ Task<Result<>> changeXattr(Vfs& vfs, Call& call, NodePtr node, std::string name,
         if (flags & XATTR_CREATE) mode = shard::XattrMode::kCreate;
         if (flags & XATTR_REPLACE) mode = shard::XattrMode::kReplace;
         done = co_await vfs.client.metadata.setXattr(node->id, name, *value, mode);
-        node->heardAt = node->bareUntil = 0; // its ctime is another
+        xattrsChanged(vfs, node);
     } else {
         done = co_await vfs.client.metadata.removeXattr(node->id, name);
-        node->heardAt = 0;
+        xattrsChanged(vfs, node);
     }
     if (done.code() == Code::TooLarge) co_return Error(Code::NoSpace, done.error().detail);
     co_return done;
@@ -146,16 +160,21 @@ Task<Result<std::string>> getXattr(Vfs& vfs, NodePtr node, std::string name) {
     }
     // The kernel asks for security.capability before each chown, also of what was just made.
     if (vfs.clock.now().value < node->bareUntil) co_return Error(Code::NoAttribute);
+    // `ls` asks every file for labels and capabilities.
+    if (const auto* known = knownXattrs(vfs, *node);
+        known && name.starts_with("security.") && !std::ranges::count(*known, name, &shard::Xattr::name))
+        co_return Error(Code::NoAttribute);
     co_return co_await vfs.client.metadata.getXattr(node->id, name);
 }
 
 Task<Result<std::vector<std::string>>> listXattr(Vfs& vfs, NodePtr node) {
     std::vector<std::string> names;
-    if (node->oursAlone()) {
-        for (const auto& x : node->xattrs.all()) names.push_back(x.name);
-        co_return names;
+    if (const auto* known = knownXattrs(vfs, *node)) {
+        for (const auto& x : *known) names.push_back(x.name);
+        std::erase(names, client::kUndeleteXattr);
+    } else {
+        CO_TRY(names, co_await client::xattrNamesOf(vfs.client.metadata, node->id));
     }
-    CO_TRY(names, co_await client::xattrNamesOf(vfs.client.metadata, node->id));
     if (!vfs.options.acl) std::erase_if(names, isAcl);
     co_return names;
 }

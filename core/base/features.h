@@ -26,11 +26,14 @@ enum class Feature : u32 {
     kLockLeases = 5,     // A client may grant the locks of a file by itself.
     kReplacesBarred = 5, // A group may replace members that the recovery of another group has shut out.
 
-    kBackupAge = 6,       // Groups record their last backup.
-    kRemovers = 6,        // A past entry records which program removed it.
-    kGivenTimes = 6,      // A commit may bring its own times, which programs have seen before it is applied.
-    kDirectoryHolds = 6,  // A hold on a directory means that a client is writing a new file there.
-    kUncommittedMoves = 6 // A writer may give up single blocks of an uncommitted content, and so leave a disk.
+    kBackupAge = 6,        // Groups record their last backup.
+    kRemovers = 6,         // A past entry records which program removed it.
+    kGivenTimes = 6,       // A commit may bring its own times, which programs have seen before it is applied.
+    kDirectoryHolds = 6,   // A hold on a directory means that a client is writing a new file there.
+    kUncommittedMoves = 6, // A writer may give up single blocks of an uncommitted content, and so leave a disk.
+
+    kTakenLeases = 7, // A client may lease a directory that exists already.
+    kFewerReads = 7,  // A listing brings extended attributes, and an open leaves out bytes that the client has.
 };
 
 constexpr u32 levelFor(Feature feature) { return static_cast<u32>(feature); }

@@ -41,6 +41,8 @@ template <>
 Result<> admit<SetLock>(const Reading&, const SetLock&);
 template <>
 Result<> admit<RemoveDirHere>(const Reading&, const RemoveDirHere&);
+template <>
+Result<> admit<TakeLease>(const Reading&, const TakeLease&);
 
 // The operations that a batch runs (ops/commit_batch.cc).
 template <>

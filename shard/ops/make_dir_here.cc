@@ -22,7 +22,8 @@ Result<MakeDirHere::Reply> apply<MakeDirHere>(Context& ctx, const MakeDirHere& o
     row.directory->parent = op.dir;
     row.directory->resolved = inherit(dir.row.directory->resolved, ctx.config.policy);
     // The holder of a lease could not check the quota.
-    if (row.directory->resolved.quota_root.none() && leases::grant(ctx, op)) row.lease = op.lease;
+    if (row.directory->resolved.quota_root.none() && leases::grant(ctx, op.lease, op.lease == op.inode.value))
+        row.lease = op.lease;
     inodes::add(ctx, op.inode, row);
     return MakeDirHere::Reply{inodes::attributesOf(op.inode, row), row.lease != 0};
 }

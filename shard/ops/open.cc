@@ -10,13 +10,14 @@ namespace skua::shard {
 
 namespace {
 
-Result<Open::Reply> openContent(const Reading& r, InodeId id, const Inode& inode) {
+Result<Open::Reply> openContent(const Reading& r, InodeId id, const Inode& inode, const std::optional<ContentVersion>& known) {
     if (inode.directory) return Error(Code::IsDirectory, show(id));
     if (!id.isFile()) return Error(Code::Invalid, show(id) + " is no regular file");
     Open::Reply reply;
     reply.attributes = inodes::attributesOf(id, inode);
-    TRY(reply.inline_bytes, small::bytesOf(r.rows, inode));
-    if (!reply.inline_bytes) reply.more = contents::readSpans(r.rows, inode.content, 0, contents::kSpansInOpen, reply.spans);
+    reply.as_known = known && small::is(inode) && known->content == inode.content && known->generation == inode.generation;
+    if (!reply.as_known) { TRY(reply.inline_bytes, small::bytesOf(r.rows, inode)); }
+    if (!small::is(inode)) reply.more = contents::readSpans(r.rows, inode.content, 0, contents::kSpansInOpen, reply.spans);
     if (inode.generation != kFirstGeneration) reply.patches = readPatches(r.rows, inode.content, 0, 0, reply.spans, reply.more);
     reply.read_key = readKeyOf(r.keys.readKeyKey(), inode.content);
     return reply;
@@ -27,7 +28,7 @@ Result<Open::Reply> openContent(const Reading& r, InodeId id, const Inode& inode
 template <>
 Result<Open::Reply> read(const Reading& r, const Open& op) {
     TRY(const Inode inode, inodes::load(r.config, r.rows, op.inode));
-    return openContent(r, op.inode, inode);
+    return openContent(r, op.inode, inode, op.known);
 }
 
 template <>
@@ -42,7 +43,7 @@ Result<Open::Reply> read(const Reading& r, const OpenPast& op) {
     inode.mtime = past->mtime;
     inode.inline_bytes = std::move(past->inline_bytes);
     inode.apart = past->apart;
-    return openContent(r, op.inode, inode);
+    return openContent(r, op.inode, inode, std::nullopt);
 }
 
 } // namespace skua::shard

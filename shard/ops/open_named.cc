@@ -12,7 +12,7 @@ Result<OpenNamed::Reply> read(const Reading& r, const OpenNamed& op) {
     const auto entry = dir ? entries::visible(r.rows, op.dir, op.name) : std::nullopt;
     if (!entry || entry->target != op.inode)
         return Error(Code::Stale, "the name " + op.name.substr(0, 120) + " no longer refers to this file");
-    return read(r, Open{op.inode});
+    return read(r, Open{op.inode, op.known});
 }
 
 } // namespace skua::shard

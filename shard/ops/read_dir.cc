@@ -9,7 +9,17 @@ namespace skua::shard {
 
 namespace {
 constexpr u32 kMostEntries = 4096, kMostAtAll = 4 * kMostEntries;
+constexpr std::size_t kShortXattrs = 512; // bytes of one inode: enough for access control lists and labels
+
+void describe(const Reading& r, DirEntry& entry, bool with_xattrs) {
+    auto row = isHere(r.config, entry.inode) ? Inodes::get(r.rows, {entry.inode}) : std::nullopt;
+    if (!row) return;
+    entry.attributes = inodes::attributesOf(entry.inode, *row);
+    std::size_t bytes = 0;
+    for (const Xattr& xattr : row->xattrs) bytes += xattr.name.size() + xattr.value.value.size();
+    if (with_xattrs && bytes <= kShortXattrs) entry.xattrs = std::move(row->xattrs);
 }
+} // namespace
 
 template <>
 Result<ReadDir::Reply> read<ReadDir>(const Reading& r, const ReadDir& op) {
@@ -35,7 +45,7 @@ Result<ReadDir::Reply> read<ReadDir>(const Reading& r, const ReadDir& op) {
             return true;
         },
         from);
-    for (DirEntry& e : reply.entries) e.attributes = inodes::attributesHere(r.config, r.rows, e.inode);
+    for (DirEntry& e : reply.entries) describe(r, e, op.xattrs);
     return reply;
 }
 

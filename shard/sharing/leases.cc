@@ -9,15 +9,6 @@ namespace skua::shard {
 namespace leases {
 namespace {
 
-std::optional<Held> leaseOn(const Reading& r, InodeId dir) {
-    if (!dir.isDirectory() || !(dir.counter() & InodeId::kByShard)) return std::nullopt;
-    const auto row = Inodes::get(r.rows, {dir});
-    if (!row || row->lease == 0) return std::nullopt;
-    const auto session = LeaseSessions::get(r.rows, {row->lease});
-    if (!session) return std::nullopt;
-    return Held{dir, row->lease, *session};
-}
-
 Due fileRemoval(Context& ctx, u64 token, Age until) {
     return expiry::file(ctx, Due::at(Age{until.value + kExpiredStays}), ExpiryKind::kLeaseSession, token);
 }
@@ -28,14 +19,23 @@ constexpr bool kNeedsNoRecall = std::is_same_v<Op, GetXattr> || std::is_same_v<O
 
 } // namespace
 
-bool grant(Context& ctx, const MakeDirHere& op) {
-    if (op.lease == 0) return false;
+std::optional<Held> on(const Reading& r, InodeId dir) {
+    if (!dir.isDirectory()) return std::nullopt;
+    const auto row = Inodes::get(r.rows, {dir});
+    if (!row || row->lease == 0) return std::nullopt;
+    const auto session = LeaseSessions::get(r.rows, {row->lease});
+    if (!session) return std::nullopt;
+    return Held{dir, row->lease, *session};
+}
+
+bool grant(Context& ctx, u64 token, bool begins) {
+    if (token == 0) return false;
     const Age until{ctx.now.age.value + kSessionLives};
-    std::optional<LeaseSessionRow> session = LeaseSessions::get(ctx.rows, {op.lease});
-    if (op.lease == op.inode.value) session = {ctx.client, until, 0, fileRemoval(ctx, op.lease, until)};
+    std::optional<LeaseSessionRow> session = LeaseSessions::get(ctx.rows, {token});
+    if (begins) session = {ctx.client, until, 0, fileRemoval(ctx, token, until)};
     if (!session || session->client != ctx.client) return false;
     session->until = until;
-    LeaseSessions::put(ctx.rows, {op.lease}, *session);
+    LeaseSessions::put(ctx.rows, {token}, *session);
     return true;
 }
 
@@ -43,16 +43,19 @@ std::optional<Held> inTheWay(const Reading& r, const Request& request) {
     std::optional<Held> found;
     const auto look = [&](InodeId inode) {
         if (found) return;
-        if (auto held = leaseOn(r, inode); held && held->session.client != r.client) found = held;
+        if (auto held = on(r, inode); held && held->session.client != r.client) found = held;
     };
     std::visit(
         [&]<class Op>(const Op& op) {
             if constexpr (!kNeedsNoRecall<Op>) eachInodeOf(op, look);
         },
         request);
+    // The holder may have removed the directory already, and a hold would make the shard refuse that.
+    if (const auto* hold = std::get_if<Hold>(&request); hold && !hold->release && r.now.has(Feature::kTakenLeases))
+        std::ranges::for_each(hold->inodes, look);
     // This holds for the holder, too: it cannot know which directory a name outside its leases refers to.
     if (const auto* remove = std::get_if<RemoveDirHere>(&request); remove && !found && checkName(remove->name))
-        if (const auto entry = entries::visible(r.rows, remove->dir, remove->name)) found = leaseOn(r, entry->target);
+        if (const auto entry = entries::visible(r.rows, remove->dir, remove->name)) found = on(r, entry->target);
     return found;
 }
 

@@ -5,7 +5,7 @@ from pathlib import Path
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from groups import healthy, leader
-from harness import LONG, Cluster, driver, main, promise, run, slow, wait_for
+from harness import LONG, Cluster, Skip, driver, main, promise, run, slow, wait_for
 from twins import Twins, differences, tree
 
 LONG_CACHES = ("attr_timeout=600", "entry_timeout=600")     # only a notice can end them in time
@@ -18,7 +18,7 @@ EXPIRES_NAMES = tuple(int(n) for n in os.uname().release.split(".")[:2]) >= (6, 
 def cluster(**how):
     with Cluster(**{"disks": 6, "shards": 2, **how}) as c:
         c.wait_for_level()
-        c.skua("mkdir", "/top")     # directories in the root are never leased
+        c.skua("mkdir", "/top")     # directories in the root get no lease when they are made
         yield c
     assert c.scratch not in Path("/proc/mounts").read_text(), "`cluster down` has left a mount behind"
 
@@ -265,6 +265,158 @@ def a_mount_with_durable_fsync_answers_like_a_local_directory_and_others_see_the
         mounts = [top(c, "durable=fsync"), top(c)]
         for seed in range(100 if LONG else 10):
             take_turns(mounts, seed, 2, agree)
+
+
+def finishes(call, seconds):
+    """Whether the call returns in time. If it does not, it goes on in its thread."""
+    results = []
+    thread = threading.Thread(target=lambda: results.append(call()), daemon=True)
+    thread.start()
+    thread.join(seconds)
+    return bool(results)
+
+
+def existing(c, *names):
+    """Directories that no mount has made, with 100 files each. Afterwards their shard counts nobody as their user."""
+    with tempfile.TemporaryDirectory() as local:
+        for name in names:
+            os.makedirs(f"{local}/old/{name}")
+            for n in range(100):
+                Path(local, "old", name, str(n)).write_text(str(n))
+        c.skua("cp", "-r", f"{local}/old", "skua:/top/old")
+    time.sleep(2.1)
+
+
+@promise
+def ls_and_stat_of_deep_paths_need_no_requests_after_the_listing():
+    if not EXPIRES_NAMES:
+        raise Skip("this kernel cannot expire names")
+    with cluster() as c:
+        deep = "a/b/c/d/e/f"
+        existing(c, deep)
+        files = list((top(c) / "old" / deep).iterdir())
+        time.sleep(0.15)
+        with stopped(c.pid("shard-0")):
+            assert finishes(lambda: run("ls", "-l", *files), 5)
+
+
+@promise
+@slow
+def no_call_acts_through_the_old_name_of_a_directory_although_no_notice_comes():
+    calls = {"open": lambda d: (d / "f").read_text() == "new", "list": lambda d: "only-new" in os.listdir(d),
+             "look": lambda d: (d / "only-new").read_text() == "", "link": lambda d: (d / "link").read_text() == "new",
+             "unlink": lambda d: (d / "f").unlink() or not (a / "unlink/d/f").exists(),
+             "mkdir": lambda d: (d / "sub").mkdir() or (a / "mkdir/d/sub").exists(),
+             "descriptor": lambda _: Path(f"/proc/self/fd/{at}/f").read_text() == "old"}
+
+    def fill(folder, text):
+        folder.mkdir(parents=True)
+        for name, content in (("f", text), (f"../{text}", text), (f"only-{text}", "")):
+            (folder / name).write_text(content)
+        (folder / "link").symlink_to(f"../{text}")
+    with cluster(shards=1) as c:
+        a, b = top(c, "noleases"), top(c, *LONG_CACHES, "noatime")
+        for name in calls:
+            fill(a / name / "d", "old")
+            assert (b / name / "d/f").exists() and (b / name / "d/link").exists()
+        at = os.open(b / "descriptor/d", os.O_PATH)
+        for _ in range(62):     # the watch goes on, but the shard forgets what the mount has looked at
+            os.listdir(b.parent)
+            time.sleep(1)
+        for name, call in calls.items():
+            (a / name / "d").rename(a / name / "moved")
+            fill(a / name / "d", "new")
+            assert call(b / name / "d"), name
+        os.close(at)
+
+
+@promise
+def a_mount_that_is_alone_in_an_existing_tree_changes_it_without_the_shard():
+    with cluster(shards=1) as c:
+        existing(c, "d", "links")
+        a, b = top(c, "durable=fsync") / "old", top(c, *NO_CACHES) / "old"
+        os.link(a / "d/99", a / "links/other")
+        at = os.open(a / "d", os.O_RDONLY)
+        for n in range(40):
+            os.unlink(str(n), dir_fd=at)
+        for name in ("first", "second"):    # afterwards the mount knows that the directory has its name
+            os.mkdir(name, dir_fd=at)
+            time.sleep(0.1)
+        os.fsync(at)
+        os.listdir(at)
+
+        def work():
+            os.mkdir("new", dir_fd=at)
+            for n in range(40, 60):
+                os.unlink(str(n), dir_fd=at)
+            os.rename("60", "moved", src_dir_fd=at, dst_dir_fd=at)
+        with stopped(c.pid("shard-0")):
+            assert finishes(work, 8)
+        os.rename("moved", "61", src_dir_fd=at, dst_dir_fd=at)
+        os.unlink("99", dir_fd=at)
+        assert (a / "links/other").stat().st_nlink == 1
+        assert sorted(os.listdir(b / "d")) == sorted([*map(str, range(61, 99)), "first", "second", "new"])
+        assert (b / "d/61").read_text() == "60" and (b / "links/other").read_text() == "99"
+        c.skua("undelete", "/top/old/d/45")
+        assert (a / "d/45").read_text() == "45"
+        os.close(at)
+        run("rm", "-rf", a)
+        assert os.listdir(b.parent) == []
+        c.skua("admin", "fsck")
+
+
+@promise
+def of_two_mounts_that_race_through_an_existing_directory_one_gets_each_name():
+    with cluster() as c:
+        existing(c, "d")
+        mounts, won = [top(c, option) / "old/d" for option in ("durable=fsync", "durable=close")], []
+        for n in range(80):     # the first one has the lease when the race begins
+            os.unlink(mounts[0] / str(n))
+
+        def race(folder):
+            for n in range(200):
+                with contextlib.suppress(FileExistsError), open(folder / f"x{n}", "x") as f:
+                    f.write(str(folder))
+                    won.append((n, str(folder)))
+        threads = [threading.Thread(target=race, args=(folder,)) for folder in mounts for _ in range(2)]
+        for step in (threading.Thread.start, threading.Thread.join):
+            for thread in threads:
+                step(thread)
+        run("sync", mounts[0])
+        assert sorted(won) == [(n, (mounts[1] / f"x{n}").read_text()) for n in range(200)]
+
+
+@promise
+def a_quota_holds_in_a_directory_that_was_leased_before():
+    with cluster() as c:
+        existing(c, "d")
+        folder = top(c, "durable=fsync") / "old/d"
+        for n in range(50):
+            os.unlink(folder / str(n))
+        c.skua("policy", "set", "/top/old", "quota_entries=100")
+        assert any(fails(os.symlink, "x", folder / f"new{n}") for n in range(500))
+        c.skua("admin", "fsck")
+
+
+@promise
+@slow
+def a_holder_that_is_killed_in_an_existing_directory_leaves_a_prefix():
+    with cluster(shards=1) as c:
+        existing(c, "d")
+        killed, other = top(c, "durable=fsync"), top(c)
+        at, pid = os.open(killed / "old/d", os.O_RDONLY), driver(str(killed.parent))
+        for n in range(100):
+            os.rename(str(n), f"moved{n}", src_dir_fd=at, dst_dir_fd=at)
+            if n == 50:
+                os.fsync(at)
+        os.kill(pid, signal.SIGKILL)
+        with contextlib.suppress(OSError):
+            os.close(at)
+        assert not finishes(lambda: os.listdir(other / "old/d"), 2), "it had the lease"
+        names = os.listdir(other / "old/d")
+        moved = sum(name.startswith("moved") for name in names)
+        assert moved > 50 and set(names) == {f"moved{n}" if n < moved else str(n) for n in range(100)}, names
+        c.skua("admin", "fsck")
 
 
 @promise

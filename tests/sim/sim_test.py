@@ -18,7 +18,7 @@ NOT_HERE = {"probe " + p for p in ("a member goes on alone, by a human's word", 
 CHOSEN = (100,)
 SHARING = ("a file is folded", "an editor compares its file", "a client grants a lock under its lock lease",
            "a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
-           "a watched directory has changed")
+           "a watched directory has changed", "an existing directory is leased")
 CHUNK = 10          # seeds of a process: a failure hides at most these from the test
 failed = False
 

@@ -1,5 +1,6 @@
 // Watches and leases: the shard's side, and that a client's tree decides as the shard does.
 #include "shard/sharing/leases.h"
+#include "client/meta/lease_wishes.h"
 #include "client/meta/leased_tree.h"
 #include "core/data/generation.h"
 #include "tests/unit/support/shard_harness.h"
@@ -167,6 +168,179 @@ TEST_F(Leased, TheTreeDecidesRandomOperationsAsTheShardDoes) {
                 EXPECT_TRUE((*local)->attributes[0] == w.attributes(inode)) << step;
     }
     EXPECT_GT(batches, 300u);
+}
+
+// A directory that the coordinator has made, and that Alice is about to lease.
+struct Taken : Watched {
+    Result<TakeLease::Reply> take(InodeId what) {
+        auto reply = w.ask(shard, TakeLease{what, token.value, begun ? ReservationId{} : ids.reservation});
+        begun = begun || reply;
+        if (reply) tree.take(reply->attributes);
+        return reply;
+    }
+    // Returns how many names it has read.
+    std::size_t learn(InodeId where, const std::string& name) {
+        const auto slice = tree.missing(where, name);
+        if (!slice) return 0;
+        const auto names = w.ask(shard, LeasedNames{where, token.value, slice->first_hash, slice->last_hash}).value().names;
+        tree.learn(*slice, names);
+        return names.size();
+    }
+    Result<Done> commit(std::vector<Decision> decisions) { return w.ask(shard, CommitBatch{token.value, ++batches, decisions}); }
+
+    World::Ids ids = w.reserve(shard, 10'000);
+    const InodeId token = ids.directory(), dir = w.directory(kRoot, "old");
+    client::LeasedTree tree;
+    bool begun = false;
+    u64 batches = 0;
+};
+
+TEST_F(Taken, OthersWaitForTheNamesButNotForFilesThatTheyHaveOpen) {
+    const InodeId file = w.file(dir, "f");
+    ASSERT_TRUE(take(dir));
+    EXPECT_TRUE(w.ask(shard, Open{file}, kBob));
+    EXPECT_EQ(w.ask(shard, OpenNamed{dir, "f", file}, kBob).code(), Code::Busy);
+    EXPECT_EQ(w.ask(shard, Hold{{dir}, {}, false}, kBob).code(), Code::Busy);
+    EXPECT_EQ(w.ask(shard, ListPast{dir, "", {}, 10}, kBob).code(), Code::Busy);
+    EXPECT_EQ(w.step(w.nextTxn(), 0, LockEntry{dir, "a", {}, true}).code(), Code::Busy);
+    EXPECT_TRUE(commit({{{}, Unlink{dir, "f", {}, false}}, {{}, ReturnLease{dir}}}));
+    EXPECT_EQ(w.ask(shard, Versions{dir, "f"}, kBob)->entries.at(0).inode, file);
+    EXPECT_EQ(w.ask(shard, LeasedNames{dir, token.value, 0, ~u64{0}}).code(), Code::LockLost);
+}
+
+TEST_F(Taken, ADirectoryThatOthersUseIsNotLeased) {
+    EXPECT_TRUE(w.ask(shard, ReadDir{dir, 0, 10}, kBob));
+    EXPECT_EQ(take(dir).code(), Code::Conflict);
+    w.advance(Visitors::kLately);
+    ASSERT_TRUE(take(dir));
+    EXPECT_EQ(w.ask(shard, ReadDir{dir, 0, 10}, kBob).code(), Code::Busy);
+    EXPECT_TRUE(commit({{{}, ReturnLease{dir}}}));
+    w.advance(Visitors::kAfterRecall / 2);
+    EXPECT_EQ(take(dir).code(), Code::Conflict) << "it was recalled lately";
+    w.advance(Visitors::kAfterRecall / 2);
+    EXPECT_TRUE(commit({}));
+    EXPECT_TRUE(take(dir));
+}
+
+TEST_F(Taken, NoLeaseIsGrantedWhereTheHolderCouldDecideWrongly) {
+    const InodeId limited = w.directory(kRoot, "quota"), labelled = w.directory(kRoot, "xattr"),
+                  held = w.directory(kRoot, "held");
+    Policy policy;
+    policy.quota_root = limited;
+    EXPECT_TRUE(w.ask(shard, SetPolicy{limited, policy, policy}));
+    EXPECT_TRUE(w.ask(shard, SetXattr{labelled, {"user.a", {"b"}}, XattrMode::kAny}));
+    EXPECT_TRUE(w.ask(shard, Hold{{held}, {}, false}, kBob));
+    for (const InodeId refused : {kRoot, limited, labelled, held}) EXPECT_EQ(take(refused).code(), Code::Conflict);
+    ASSERT_TRUE(take(dir));
+    EXPECT_EQ(w.ask(shard, TakeLease{dir, ids.directory().value, ids.reservation}).code(), Code::Conflict)
+        << "by a second session";
+    EXPECT_TRUE(w.ask(shard, EndLeases{token.value}));
+    EXPECT_EQ(take(dir).code(), Code::LockLost);
+    EXPECT_FALSE(w.ask(shard, TakeLease{dir, token.value, ids.reservation})) << "no token is used twice";
+}
+
+TEST_F(Taken, NoLeaseIsGrantedBelowLevel7) {
+    w.level = 6;
+    EXPECT_EQ(take(dir).code(), Code::NotSupported);
+}
+
+TEST_F(Taken, TheHolderDecidesNothingAboutLockedNamesOrFilesOfOtherShards) {
+    const InodeId empty = w.directory(dir, "empty"), file = w.file(dir, "moving");
+    const u64 txn = w.nextTxn();
+    EXPECT_TRUE(w.step(txn, 0, LockEntry{dir, "moving", file, false}));
+    EXPECT_TRUE(w.step(txn, 1, LockEntry{empty, "coming", {}, true}));
+    ASSERT_TRUE(take(dir) && take(empty));
+    EXPECT_FALSE(tree.answer(Lookup{dir, "free"})) << "it has not read the names yet";
+    learn(dir, "");
+    EXPECT_FALSE(tree.decide(RemoveDirHere{dir, "empty"}, Wall{1}));
+    learn(empty, "");
+    EXPECT_EQ(tree.answer(Lookup{dir, "free"})->code(), Code::NotFound);
+    EXPECT_FALSE(tree.decide(Unlink{dir, "moving", {}, false}, Wall{1}));
+    EXPECT_FALSE(tree.decide(w.commitOf(empty, "coming", "x"), Wall{1}));
+    EXPECT_FALSE(tree.decide(RemoveDirHere{dir, "empty"}, Wall{1}));
+
+    tree.release(dir);
+    tree.take(*w.attributes(dir));
+    tree.learn(*tree.missing(dir, "far"), {{"far", InodeId::make(InodeType::kFile, 5, ShardId{1})}});
+    EXPECT_FALSE(tree.decide(Unlink{dir, "far", {}, false}, Wall{1}));
+}
+
+TEST_F(Taken, LateNamesDoNotUndoDecisions) {
+    const InodeId file = w.file(dir, "f");
+    ASSERT_TRUE(take(dir));
+    const auto slice = *tree.missing(dir, "f");
+    learn(dir, "f");
+    EXPECT_TRUE(*tree.decide(Unlink{dir, "f", {}, false}, Wall{1}));
+    tree.learn(slice, {{"f", file}});
+    EXPECT_EQ(tree.answer(Lookup{dir, "f"})->code(), Code::NotFound);
+    tree.release(dir);
+    ASSERT_TRUE(take(dir));
+    tree.learn(slice, {});
+    EXPECT_TRUE(tree.missing(dir, "f")) << "they were read under the earlier lease";
+}
+
+TEST_F(Taken, TheTreeDecidesInALargeDirectoryAsTheShardDoesWithoutReadingIt) {
+    constexpr u64 kNames = 1'500;
+    InodeId file;
+    for (u64 n = 0; n < kNames; n++) { // two names for each file
+        if (n % 2 == 1) EXPECT_TRUE(w.ask(shard, LinkHere{file, dir, std::to_string(n)}));
+        else file = w.ask(shard, Symlink{dir, std::to_string(n), ids.reservation, ids.special(), "x", 0, 0})->attributes.inode;
+    }
+    ASSERT_TRUE(take(dir));
+    EXPECT_LT(learn(dir, "0"), kNames / 3);
+    Random random(1);
+    u64 decided = 0;
+    const auto both = [&](const auto& op) {
+        const Wall at{1 + random.below(kDay)};
+        const auto local = tree.decide(op, at);
+        ASSERT_TRUE(local) << op.kName;
+        ASSERT_EQ(commit({{at, op}}).code(), local->code()) << op.kName;
+        batches -= !*local;
+        decided += local->has_value();
+    };
+    for (int step = 0; step < 400 && !HasFailure(); step++) {
+        const u64 n = random.below(2 * kNames);
+        const std::string name = std::to_string(n), other = std::to_string(random.oneIn(2) ? n ^ 1 : random.below(kNames));
+        learn(dir, name);
+        learn(dir, other);
+        if (step % 3 == 0) both(Unlink{dir, name, {}, false});
+        else if (step % 3 == 1) both(RenameHere{dir, name, dir, other, {}, random.oneIn(4), false});
+        else both(Symlink{dir, name, ids.reservation, ids.special(), "y", 0, 0});
+        EXPECT_TRUE((*tree.answer(GetAttr{{dir}}))->attributes[0] == w.attributes(dir)) << step;
+    }
+    EXPECT_GT(decided, 150u);
+}
+
+TEST(LeaseWishes, OnlyABurstAsksAndNotWhileAnUnansweredRequestMayArrive) {
+    using client::LeaseWishes;
+    LeaseWishes wishes(false);
+    const InodeId dir{1};
+    Monotonic now{kHour};
+    const auto asks = [&](u64 pause) {
+        u64 count = 0;
+        for (u64 n = 0; n < LeaseWishes::kBurst; n++, now.value += pause) {
+            wishes.changed(dir, now);
+            count += wishes.ask(dir, now);
+        }
+        now.value += LeaseWishes::kAskAgainAfter;
+        return count;
+    };
+    EXPECT_EQ(asks(kSecond), 0u);
+    EXPECT_EQ(asks(kMillisecond), 1u);
+    wishes.unanswered(now);
+    EXPECT_EQ(asks(kMillisecond), 0u);
+    now.value += LeaseWishes::kMayArriveFor;
+    EXPECT_EQ(asks(kMillisecond), 1u);
+}
+
+TEST_F(Watched, AnOpenLeavesOutOnlyTheBytesThatTheClientHas) {
+    const InodeId file = w.file(kRoot, "f", "old");
+    const Attributes before = *w.attributes(file);
+    const OpenNamed open{kRoot, "f", file, ContentVersion{before.content, before.generation}};
+    EXPECT_TRUE(w.ask(shard, open)->as_known && !w.ask(shard, open)->inline_bytes);
+    EXPECT_TRUE(w.ask(shard, EditContent{file, {}, before.content, before.generation, 3, Bytes{"new"}, {}, {}}));
+    EXPECT_FALSE(w.ask(shard, open)->as_known);
+    EXPECT_EQ(w.ask(shard, open)->inline_bytes.value().value, "new");
 }
 
 } // namespace
