@@ -8,7 +8,6 @@ namespace skua::client {
 namespace {
 
 constexpr std::size_t kPooledBlock = 4u << 20;
-constexpr std::size_t kPooledBlocks = 32;
 
 Task<> reportBadBlock(Metadata& metadata, BlockServiceId service, BlockId block) {
     auto told = co_await metadata.reportBad(service, block);
@@ -46,7 +45,7 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
       cluster(clock_, transport, options.registry, Random(options.seed * 4 + 1)),
       services(clock_, transport, cluster, Random(options.seed * 4 + 2), options.patience),
       metadata(clock_, transport, cluster, options.client, Random(options.seed * 4 + 3), options.limits),
-      blocks(kPooledBlock, kPooledBlocks),
+      blocks(kPooledBlock, (options.span_budget + options.span_budget_more) / kPooledBlock),
       spanBudget(options.span_budget),
       readAheadBudget(options.read_ahead_budget) {
     metadata.reservations().setLife(options.reservation_s);

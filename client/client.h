@@ -30,8 +30,8 @@ struct ClientOptions {
     u64 seed = 1;
     net::CallerLimits limits;           // of metadata; a mount sets total_ns 0
     u64 span_budget = 160u << 20;       // bytes of spans being written, beyond one per writer
-    u64 read_ahead_budget = 128u << 20; // bytes of read-ahead of all readers together
-    u64 read_ahead_most = 16u << 20;    // of one reader
+    u64 span_budget_more = 96u << 20;   // on top, where the disks need a wider window (Transfers::window)
+    u64 read_ahead_budget = 256u << 20; // bytes of read-ahead of all readers together; one reader gets half at most
     Services::Patience patience;        // with block services that are away
     u64 space_wait_ns = ~0ull;          // shortens the wait for space (space_wait.h)
     u64 reservation_s = 0;              // Reservations::setLife()
@@ -41,13 +41,14 @@ struct ClientOptions {
 class Budget {
 public:
     explicit Budget(u64 bytes) : free_(static_cast<i64>(bytes)) {}
-    bool tryTake(u64 bytes) {
-        if (free_ < static_cast<i64>(bytes)) return false;
+    bool tryTake(u64 bytes, u64 overdraft = 0) {
+        if (free_ + static_cast<i64>(overdraft) < static_cast<i64>(bytes)) return false;
         free_ -= static_cast<i64>(bytes);
         return true;
     }
     void take(u64 bytes) { free_ -= static_cast<i64>(bytes); } // may overdraw
     void give(u64 bytes) { free_ += static_cast<i64>(bytes); }
+    bool has(u64 bytes) const { return free_ >= static_cast<i64>(bytes); }
 
 private:
     i64 free_;

@@ -13,6 +13,9 @@ constexpr int kLoads = 3;
 constexpr u64 kOutOfOrder = 4u << 20;   // reads of a sequential reader may be
 constexpr u64 kReadStep = 8u << 20;     // read() holds so much at a time
 constexpr u64 kAheadAtOnce = 16u << 20; // of one large read, under way together
+constexpr u64 kAheadLeast = 1u << 20, kAheadTimes = 4;
+constexpr u64 kStretch = 4u << 20; // so much of a block is read from one disk in a row, which costs one seek
+constexpr u64 kWholeFile = 1u << 20, kWholeFileTimes = 16; // a file up to this size is read at once if 1/16 of it is asked for
 constexpr u64 kRetryMin = 50 * kMillisecond, kRetryMax = 1 * kSecond;
 
 std::string missingOf(Client& client, const SpanRecord& span) {
@@ -39,6 +42,9 @@ Error tooFew(Client& client, const SpanRecord& span, const Error& cause) {
                                                        : " disks, but only " + std::to_string(left) + " respond";
     return Error(Code::Io, needed + why + (missing.empty() ? "" : "; missing: " + missing) + "; `skua status` says what to do");
 }
+
+// How many bytes of the file lie before this offset in its stretch.
+u64 inStretch(const SpanRecord& span, u64 offset) { return (offset - span.origin()) % (kStretch * span.geometry.data); }
 
 void appendZeros(std::vector<Buffer>& out, u64 length) {
     static const Buffer zeros = Buffer::copyOf(std::string(256u << 10, '\0'));
@@ -138,11 +144,7 @@ struct FileReader::Chunk {
 };
 
 FileReader::FileReader(Client& client, shard::Open::Reply opened)
-    : client_(client),
-      attributes_(opened.attributes),
-      inline_(std::move(opened.inline_bytes)),
-      key_(opened.read_key),
-      readAheadMost_(client.options.read_ahead_most) {
+    : client_(client), attributes_(opened.attributes), inline_(std::move(opened.inline_bytes)), key_(opened.read_key) {
     layout_.take(std::move(opened.spans), std::move(opened.patches));
     if (inline_) inlineBuffer_ = Buffer::copyOf(inline_->value);
 }
@@ -190,9 +192,33 @@ Task<> FileReader::runChunk(std::shared_ptr<Chunk> chunk) {
     co_return Ok{};
 }
 
+// For a sequential reader, the choice is made once for each stretch.
+void FileReader::chooseBlocks(Chunk& chunk) {
+    if (streak_ == 0 && chunk.end >= next_) return;
+    Row& row = chunk.parts[0].row;
+    const bool goes_on =
+        chunk.begin == chosen_.next && chunk.begin != chunk.span.offset && inStretch(chunk.span, chunk.begin) != 0;
+    if (!goes_on || row.want != chosen_.want) {
+        const u64 end =
+            std::min<u64>((row.from / kStretch + 1) * kStretch, geometry::blockLength(chunk.span.geometry, chunk.span.length));
+        chosen_.want = row.want;
+        chosen_.blocks = blocksFor(client_, row, end - row.from);
+    }
+    chosen_.next = chunk.end;
+    for (u32 i = 0; i < chunk.span.blocks.size() && i < 64; i++) {
+        const BlockServiceId disk = chunk.span.blocks[i].service;
+        if (chosen_.blocks & 1ull << i && (disk.value == 0 || client_.services.doubtful(disk))) chosen_.blocks = 0;
+    }
+    for (Chunk::Part& part : chunk.parts)
+        if (part.row.want == chosen_.want) part.row.first = chosen_.blocks;
+}
+
 void FileReader::startChunk(std::shared_ptr<Chunk> chunk, Monotonic until) {
     chunk->started = true;
     chunk->plan(key_, until);
+    chooseBlocks(*chunk);
+    // Neither this reader nor a waiting read has the chunk, but only the task that reads it.
+    for (Chunk::Part& part : chunk->parts) part.row.unwanted = [held = std::weak_ptr(chunk)] { return held.use_count() <= 1; };
     client_.services.background().spawn(runChunk(chunk));
 }
 
@@ -221,13 +247,15 @@ void FileReader::forget(u64 before) {
     chunks_.remove_if([&](auto& c) { return c->end <= before; });
 }
 
-// Starts the chunks of [from, to), as far as spans are known and the budget of all readers goes.
+// Starts the chunks of [from, to), as far as spans are known and the budget of all readers goes. Beyond kAheadAtOnce, it starts
+// whole stretches, and leaves as much of the budget to other readers as it uses.
 void FileReader::readAhead(u64 from, u64 to) {
-    u64 at = from;
-    const u64 end = std::min(size(), to);
-    while (at < end) {
+    const bool far = to > from + kAheadAtOnce + kReadStep;
+    for (u64 at = from; at < size();) {
         if (!layout_.spanAt(at)) return;
         const SpanRecord& s = *layout_.spanAt(at);
+        const bool border = s.geometry.hole() || at == s.offset || inStretch(s, at) < u64{kMaxPiece} * s.geometry.data;
+        if (at >= to && (border || !far)) return;
         if (s.geometry.hole()) {
             at = s.end();
             continue;
@@ -235,7 +263,8 @@ void FileReader::readAhead(u64 from, u64 to) {
         auto chunk = chunkAt(s, at);
         if (!chunk->started) {
             const u64 bytes = chunk->end - chunk->begin;
-            if (!client_.readAheadBudget.tryTake(bytes)) {
+            const bool greedy = border && at - from >= kAheadAtOnce && !client_.readAheadBudget.has(at - from + kAheadAtOnce);
+            if (greedy || !client_.readAheadBudget.tryTake(bytes)) {
                 chunks_.remove(chunk);
                 return;
             }
@@ -267,7 +296,8 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
         }
         const u64 stripe = static_cast<u64>(span->geometry.cell) * span->geometry.data;
         std::shared_ptr<Chunk> chunk = knownChunk(*span, offset);
-        if (!chunk && (streak_ > 0 || n >= stripe)) chunk = chunkAt(*span, offset);
+        const bool whole = offset == 0 && readAheadMost_ > 0 && size() <= std::min(kWholeFile, kWholeFileTimes * n);
+        if (!chunk && (streak_ > 0 || n >= stripe || whole)) chunk = chunkAt(*span, offset);
         if (!chunk) {
             chunk = std::make_shared<Chunk>(client_);
             chunk->span = *span;
@@ -345,15 +375,17 @@ Task<Result<std::vector<Buffer>>> FileReader::pieces(u64 offset, u64 length, con
     const bool near = streak_ > 0 && offset < next_ + kOutOfOrder && offset + kOutOfOrder > next_;
     if (offset > 0 && (offset == next_ || near)) {
         streak_++;
-        window_ = std::min(readAheadMost_, std::max<u64>(window_ * 2, 1u << 20));
+        streakBytes_ += length;
         next_ = std::max(next_, end);
     } else {
         streak_ = 0;
-        window_ = 0;
+        streakBytes_ = length;
         next_ = end;
         if (length < (1u << 20)) release();
+        else chunks_.remove_if([&](auto& c) { return c->begin >= end + kAheadAtOnce; });
     }
-    const u64 window = window_;
+    u64 window = streak_ == 0 ? 0 : std::min(readAheadMost_, std::max(kAheadLeast, kAheadTimes * streakBytes_));
+    if (window > kAheadAtOnce) window = std::clamp(client_.services.transfers().window(Way::kRead), kAheadAtOnce, window);
     for (u64 at = offset; at < end;) {
         // Besides what lies ahead of this read, the rest of it: a large read is under way in many places.
         const u64 ahead_to = std::max(window == 0 ? 0 : end + window, std::min(end, at + kAheadAtOnce));

@@ -7,7 +7,8 @@
 // Every page is checked against its sum: wrong bytes never come back, but are decoded around, reported to
 // the shard, and, if too few blocks are left, answered Corrupt. A service that is known to be down is not
 // asked; one that is silent is decoded around after at most 0.7 s and then left alone for a while.
-// Sequential readers get read-ahead, doubling up to ClientOptions::read_ahead_most. Stale: the content was
+// A sequential reader gets four times as much read-ahead as it has read: up to 16 MiB, or as much as keeps all disks busy
+// (Transfers::window) if the client's budget allows. Read-ahead that is dropped sends no further requests. Stale: the content was
 // edited and spans not yet known are gone; open again. Several reads may be under way at once; none when
 // it is destroyed. Where too many disks are away it fails with Io after ClientOptions::patience; with `hard` only when
 // they are lost (the map says so), or when `gone` says that nobody wants the bytes any more (Unavailable).
@@ -61,6 +62,7 @@ private:
     Task<Result<>> loadSpans(u64 from, bool again);
     std::shared_ptr<Chunk> knownChunk(const SpanRecord& span, u64 offset) const;
     std::shared_ptr<Chunk> chunkAt(const SpanRecord& span, u64 offset);
+    void chooseBlocks(Chunk& chunk);
     void startChunk(std::shared_ptr<Chunk> chunk, Monotonic until);
     static Task<> runChunk(std::shared_ptr<Chunk> chunk);
     void readAhead(u64 from, u64 to);
@@ -75,8 +77,15 @@ private:
     ReadKey key_{};
     std::list<std::shared_ptr<Chunk>> chunks_;
     u64 next_ = 0; // where a sequential reader goes on
-    u64 window_ = 0, readAheadMost_ = 0;
-    u32 streak_ = 0; // sequential reads in a row
+    u64 readAheadMost_ = ~0ull;
+    u32 streak_ = 0;      // sequential reads in a row
+    u64 streakBytes_ = 0; // of those, and of the read before them
+    // The blocks that were chosen for the last chunk. The next chunks of the same stretch use them, too.
+    struct Chosen {
+        u64 next = 0; // where such a chunk begins
+        u64 want = 0, blocks = 0;
+    };
+    Chosen chosen_;
 };
 
 } // namespace skua::client

@@ -1,6 +1,7 @@
 #include "client/data/row.h"
 
 #include <bit>
+#include "client/data/block_choice.h"
 #include "core/base/log.h"
 #include "core/data/checksum.h"
 #include "core/data/erasure.h"
@@ -10,8 +11,12 @@ namespace skua::client {
 
 namespace {
 
-constexpr u64 kCallLimit = 5 * kSecond;         // of one ReadBlock
-constexpr u64 kLateAtMost = 700 * kMillisecond; // then others are asked, permit or not
+constexpr u64 kCallLimit = 5 * kSecond; // of a block server's silence
+// A block is late if it will take twice as long as expected, plus kLateAtLeast. Then others are asked, with a permit. They are
+// asked without one if it will take kLateAtMost longer, and they are four times as fast.
+constexpr u64 kLateAtLeast = 30 * kMillisecond, kLateAtMost = 700 * kMillisecond;
+// The gain that is worth decoding. In a local cluster, the disks share one device, and the servers need the processors.
+constexpr u64 kMargin = 20 * kMillisecond, kLocalMargin = 300 * kMillisecond;
 
 // Shared with the tasks that ask, which may outlive the reader's interest.
 struct RowJob {
@@ -24,10 +29,21 @@ struct RowJob {
     bool away = false;  // a service could not be reached
     bool wrong = false; // bytes were not what was written
     bool over = false;  // the row is read: late answers are let go
-    std::vector<u64> asked_at;
+    const u64 ticket;
+    struct Asked {
+        u64 at = 0, expected_ns = 0;
+    };
+    std::vector<Asked> asks; // by block
     Event changed;
 
-    RowJob(Client& c, Row r) : client(c), row(std::move(r)), cells(row.span.blocks.size()), asked_at(row.span.blocks.size()) {}
+    RowJob(Client& c, Row r)
+        : client(c),
+          row(std::move(r)),
+          cells(row.span.blocks.size()),
+          ticket(c.services.transfers().ticket()),
+          asks(row.span.blocks.size()) {}
+    bool unwanted() const { return over || (row.unwanted && row.unwanted()); }
+    u64 running() const { return asked & ~good & ~bad; }
     u32 length() const { return row.to - row.from; }
     u32 blocks() const { return static_cast<u32>(cells.size()); }
 };
@@ -47,15 +63,20 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
     request.offset = job->row.from;
     request.length = job->length();
     request.key = job->row.key;
-    auto answer = co_await services.ask(ref.service, request, Buffer(), kCallLimit);
+    const u64 bit = 1ull << index;
+    Transfer transfer(services.transfers(), Way::kRead, ref.service, job->ticket, job->length());
+    transfer.unwanted = [&] { return job->unwanted() || job->late & bit; };
+    const Monotonic now = job->client.clock.now();
+    job->asks[index] = {now.value, services.transfers().load(Way::kRead).wait(ref.service, now, job->ticket)};
+    auto answer = co_await services.ask(ref.service, request, Buffer(), kCallLimit, &transfer);
+    if (answer) transfer.moved = job->length();
     // Wrong bytes may have become so on their way from the disk: only the same again is reported.
-    bool right = answer && isRight(*job, ref, *answer);
+    bool right = answer && !job->over && isRight(*job, ref, *answer);
     if (answer && !right && !job->over) {
-        answer = co_await services.ask(ref.service, request, Buffer(), kCallLimit);
+        answer = co_await services.ask(ref.service, request, Buffer(), kCallLimit, &transfer);
         right = answer && isRight(*job, ref, *answer);
     }
     if (job->over) co_return Ok{};
-    const u64 bit = 1ull << index;
     job->late &= ~bit;
     if (answer) {
         if (right) {
@@ -68,6 +89,8 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
             job->bad |= bit;
             job->wrong = true;
         }
+    } else if (answer.code() == Code::Expired) {
+        job->asked &= ~bit; // it was not sent, and may be needed after all
     } else {
         job->bad |= bit;
         const Code code = answer.code();
@@ -84,47 +107,113 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
     co_return Ok{};
 }
 
-void ask(const std::shared_ptr<RowJob>& job, u32 index) {
-    job->asked |= 1ull << index;
-    job->asked_at[index] = job->client.clock.now().value;
-    job->client.services.background().spawn(askBlock(job, index));
+void ask(const std::shared_ptr<RowJob>& job, u64 blocks) {
+    job->asked |= blocks;
+    for (u32 i = 0; i < job->blocks(); i++)
+        if (blocks & 1ull << i) job->client.services.background().spawn(askBlock(job, i));
 }
 
-// Blocks that a row can be read from, and those that it should rather not be asked of.
+// The blocks that a row can be read from.
 struct Sources {
-    u64 all = 0, doubtful = 0, last = 0; // last: said to be bad; better than nothing, sums tell
+    u64 usable = 0, doubtful = 0, last = 0; // last: said to be bad; better than nothing, sums tell
+    std::vector<u64> finish_ns;             // by block: how long a new request would take
 };
-Sources sourcesOf(RowJob& job) {
+Sources sourcesOf(Client& client, const SpanRecord& span, u64 bytes, u64 ticket) {
+    Transfers& transfers = client.services.transfers();
+    const Load& load = transfers.load(Way::kRead);
+    const Monotonic now = client.clock.now();
     Sources s;
-    for (u32 i = 0; i < job.blocks(); i++) {
-        const BlockRef& ref = job.row.span.blocks[i];
+    s.finish_ns.resize(span.blocks.size());
+    for (u32 i = 0; i < span.blocks.size(); i++) {
+        const BlockRef& ref = span.blocks[i];
         if (ref.service.value == 0) continue;
-        s.all |= 1ull << i;
         if (ref.bad) s.last |= 1ull << i;
-        else if (job.client.services.doubtful(ref.service)) s.doubtful |= 1ull << i;
+        else if (client.services.doubtful(ref.service) || transfers.quiet(ref.service)) s.doubtful |= 1ull << i;
+        else s.usable |= 1ull << i;
+        s.finish_ns[i] = load.wait(ref.service, now, ticket) + load.timeFor(ref.service, bytes, now);
     }
     return s;
 }
 
-// Asks what is still needed: the wanted blocks themselves, or, where one of them cannot be had (soon),
-// enough of the others to decode from. False: there is nobody left to ask.
-bool askForMore(const std::shared_ptr<RowJob>& job, u32 data, const Sources& sources) {
-    const u64 pending = job->asked & ~job->good & ~job->bad & ~job->late;
-    const u64 direct = job->good | pending | (sources.all & ~sources.doubtful & ~sources.last & ~job->asked);
-    if ((job->row.want & ~direct) == 0) {
-        for (u32 i = 0; i < job->blocks(); i++)
-            if (job->row.want & ~job->asked & 1ull << i) ask(job, i);
+// How many more blocks must be asked, so that the wanted ones arrive or can be decoded.
+u32 lacking(const RowJob& job, u64 coming) {
+    const u32 data = job.row.span.geometry.data;
+    return (job.row.want & ~coming) == 0 ? 0 : data - std::min(data, static_cast<u32>(std::popcount(coming)));
+}
+
+// Asks others in place of the blocks that have failed or are late.
+void askForMore(const std::shared_ptr<RowJob>& job) {
+    u64 coming = job->asked & ~job->bad & ~job->late;
+    if (lacking(*job, coming) == 0) return;
+    const Sources sources = sourcesOf(job->client, job->row.span, job->length(), job->ticket);
+    for (const u64 among : {sources.usable, sources.doubtful, sources.last}) {
+        const u64 more = soonest(among & ~job->asked, lacking(*job, coming), sources.finish_ns);
+        coming |= more;
+        ask(job, more);
+    }
+}
+
+// Whether this block is not to be waited for any more: its server may be dead, or others would be clearly sooner.
+bool isLate(RowJob& job, u32 index) {
+    Services& services = job.client.services;
+    const BlockServiceId disk = job.row.span.blocks[index].service;
+    const Monotonic now = job.client.clock.now();
+    const u64 waited = now.value - job.asks[index].at, allowed = 2 * job.asks[index].expected_ns;
+    if (waited < kLateAtLeast) return false;
+    if (services.transfers().quiet(disk)) return true;
+    const u64 left = services.transfers().load(Way::kRead).wait(disk, now, job.ticket);
+    if (waited + left < allowed + kLateAtLeast) return false;
+    const Sources sources = sourcesOf(job.client, job.row.span, job.length(), job.ticket);
+    const u32 needed = lacking(job, job.asked & ~job.bad & ~job.late & ~(1ull << index));
+    const u64 others = soonest(sources.usable & ~job.asked, needed, sources.finish_ns);
+    if (static_cast<u32>(std::popcount(others)) < needed || 2 * lastOf(others, sources.finish_ns) >= left) return false;
+    const bool far_behind = waited + left >= allowed + kLateAtMost && 4 * lastOf(others, sources.finish_ns) < left;
+    return far_behind || services.mayHedge();
+}
+
+// Marks at most one block as late, because that changes which others are still free.
+bool markLate(RowJob& job) {
+    for (u32 i = 0; i < job.blocks(); i++) {
+        if (!(job.running() & ~job.late & 1ull << i) || !isLate(job, i)) continue;
+        job.late |= 1ull << i;
+        job.client.services.stats.hedges++;
         return true;
     }
-    u32 coming = static_cast<u32>(std::popcount(job->good | pending));
-    for (const u64 not_yet : {sources.doubtful | sources.last, sources.last, u64{0}})
-        for (u32 i = 0; i < job->blocks() && coming < data; i++) {
-            const u64 bit = 1ull << i;
-            if (!(sources.all & bit) || job->asked & bit || not_yet & bit) continue;
-            ask(job, i);
-            coming++;
-        }
-    return coming >= data;
+    return false;
+}
+
+// Enough blocks have arrived, or are expected from servers that have not failed.
+bool hopeful(RowJob& job) {
+    u64 coming = job.good;
+    for (u32 i = 0; i < job.blocks(); i++)
+        if (job.running() & 1ull << i && !job.client.services.doubtful(job.row.span.blocks[i].service)) coming |= 1ull << i;
+    return lacking(job, coming) == 0;
+}
+
+Error whyNot(const RowJob& job) {
+    if (job.away && (job.wrong || job.missing != 0))
+        return {Code::Unavailable, "blocks are damaged or gone on disks that respond"};
+    if (job.away) return {Code::Unavailable, "requests for the blocks have failed"};
+    if (job.missing != 0) return {Code::NotFound, "too few blocks are where the metadata says"};
+    return {Code::Corrupt, job.wrong ? "too few undamaged blocks are left" : "too few blocks are left"};
+}
+
+// Ends when the wanted blocks have arrived, or enough others.
+Task<Result<>> gather(std::shared_ptr<RowJob> job) {
+    Clock& clock = job->client.clock;
+    const u64 began = clock.now().value;
+    while (lacking(*job, job->good) > 0) {
+        if (job->unwanted()) co_return Error(Code::Expired, "no longer needed");
+        const u64 before = job->good | job->bad;
+        askForMore(job);
+        if ((job->good | job->bad) != before || markLate(*job)) continue; // some were answered at once, or others are needed
+        if (job->running() == 0) co_return whyNot(*job);
+        const Monotonic now = clock.now();
+        if (now >= job->row.until && !hopeful(*job)) co_return Error(Code::Unavailable, "too few blocks have arrived in time");
+        auto waiting = job->changed.wait(clock, std::clamp((now.value - began) / 8, kLateAtLeast, kLateAtMost / 4));
+        (void)co_await waiting;
+    }
+    co_return Ok{};
 }
 
 Result<> decodeRow(RowJob& job, u32 data, u32 parity) {
@@ -150,6 +239,13 @@ bool tooFewLeft(Client& client, const SpanRecord& span, bool (Services::*gone)(B
     return std::ranges::count_if(span.blocks, left) < span.geometry.data;
 }
 
+u64 blocksFor(Client& client, const Row& row, u64 bytes) {
+    if (row.span.blocks.size() > 64) return 0;
+    const Sources sources = sourcesOf(client, row.span, bytes, Load::kLastTicket);
+    const u64 margin = client.services.transfers().window(Way::kRead) == 0 ? kLocalMargin : kMargin;
+    return chooseBlocks({row.span.geometry.data, row.want, sources.usable, sources.finish_ns, margin});
+}
+
 Task<Result<RowCells>> readRow(Client& client, Row row) {
     const u32 data = row.span.geometry.data, parity = row.span.geometry.parity;
     auto job = std::make_shared<RowJob>(client, std::move(row));
@@ -157,59 +253,20 @@ Task<Result<RowCells>> readRow(Client& client, Row row) {
         co_return Error(Code::Corrupt, "a span whose blocks do not fit its scheme");
     // Those that were waited for in vain are not asked again by everybody: they are being probed.
     if (tooFewLeft(client, job->row.span, &Services::away)) co_return Error(Code::Unavailable, "too few block servers respond");
-    for (;;) {
-        const u64 lost = job->row.want & ~job->good;
-        if (lost == 0) break;
-        if (static_cast<u32>(std::popcount(job->good)) >= data) {
-            client.services.stats.degraded++;
-            CO_TRY_OK(decodeRow(*job, data, parity));
-            break;
-        }
-        const Sources sources = sourcesOf(*job);
-        const u64 before = job->good | job->bad;
-        const bool more = askForMore(job, data, sources);
-        if ((job->good | job->bad) != before) continue; // some were answered at once
-        const u64 running = job->asked & ~job->good & ~job->bad;
-        if (running == 0 && !more) {
-            job->over = true;
-            if (job->away && (job->wrong || job->missing != 0))
-                co_return Error(Code::Unavailable, "blocks are damaged or gone on disks that respond");
-            if (job->away) co_return Error(Code::Unavailable, "requests for the blocks have failed");
-            if (job->missing != 0) co_return Error(Code::NotFound, "too few blocks are where the metadata says");
-            co_return Error(Code::Corrupt, job->wrong ? "too few undamaged blocks are left" : "too few blocks are left");
-        }
-        if (client.clock.now() >= job->row.until) {
-            job->over = true;
-            co_return Error(Code::Unavailable, "too few blocks have arrived in time");
-        }
-        // The next moment at which somebody becomes late.
-        const u64 now = client.clock.now().value, soft = client.services.hedgeAfter();
-        u64 next = 0;
-        bool lateNow = false;
-        for (u32 i = 0; i < job->blocks(); i++) {
-            const u64 bit = 1ull << i;
-            if (!(running & bit) || job->late & bit) continue;
-            const u64 waited = now - job->asked_at[i];
-            if (waited >= kLateAtMost || (waited >= soft && client.services.mayHedge())) {
-                job->late |= bit;
-                lateNow = true;
-                client.services.stats.hedges++;
-                if (waited >= kLateAtMost) client.services.failed(job->row.span.blocks[i].service);
-                continue;
-            }
-            const u64 at = job->asked_at[i] + (waited < soft ? soft : kLateAtMost);
-            if (next == 0 || at < next) next = at;
-        }
-        if (lateNow) continue;
-        const u64 last = std::max(job->row.until.value, now + 1);
-        auto waiting = job->changed.wait(client.clock, (next != 0 ? std::min(next, last) : last) - now);
-        (void)co_await waiting;
+    ask(job, job->row.first != 0 ? job->row.first : blocksFor(client, job->row, job->length()));
+    const auto gathered = co_await gather(job);
+    job->over = true;
+    CO_TRY_OK(gathered);
+    if ((job->row.want & ~job->good) != 0) {
+        client.services.stats.degraded++;
+        CO_TRY_OK(decodeRow(*job, data, parity));
     }
     // Who still waits for a silent service must not keep the cells of the others in memory.
-    job->over = true;
     RowCells got;
     got.missing = job->missing;
     got.cells = std::move(job->cells);
+    for (u32 i = 0; i < got.cells.size(); i++)
+        if (!(job->row.want & 1ull << i)) got.cells[i] = Buffer();
     co_return got;
 }
 

@@ -15,7 +15,12 @@ constexpr u32 kWorthTheCoder = 256u << 10; // bytes of a stripe: shorter ones ar
 }
 
 SpanJob::SpanJob(Client& c, NewId id_, ContentId content_, const Policy& policy_, u64 offset_, u64 length_known)
-    : client(c), id(std::move(id_)), content(content_), policy(policy_), offset(offset_) {
+    : client(c),
+      id(std::move(id_)),
+      content(content_),
+      policy(policy_),
+      offset(offset_),
+      ticket(c.services.transfers().ticket()) {
     most =
         length_known != 0 ? static_cast<u32>(std::min<u64>(length_known, geometry::maxSpan(policy))) : geometry::maxSpan(policy);
     if (length_known != 0) choose(most);
@@ -179,6 +184,10 @@ void SpanJob::complete() {
 u64 SpanJob::blockSum(u32 index) const { return plainSum(blocks[index].plain.data(), blocks[index].ready / kPage * sizeof(u64)); }
 
 std::string SpanJob::diskClass() const { return classFor(policy.disk_class, offset + (completed ? filled : most)); }
+
+void SpanJob::release() {
+    if (released) std::exchange(released, nullptr)();
+}
 
 void SpanJob::abandon() {
     completed = abandoned = true;

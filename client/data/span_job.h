@@ -6,8 +6,8 @@
 //   complete() ──► last stripe, shorter ──► attempts finish ──► receipts ──► finished
 //
 // Each block has one driver, which starts attempts (a service and a block id each): the next one when the
-// last failed, or when it is slow; the first receipt wins. Attempts that lose go on by themselves until
-// their calls end; what they wrote is never committed, and swept.
+// last failed, or when it is slow and another disk would be clearly sooner; the first receipt wins. Attempts that lose
+// send nothing more. If they still get a receipt, their block is never committed, and swept.
 #pragma once
 
 #include <memory>
@@ -23,7 +23,10 @@ struct Attempt {
     Incarnation incarnation;
     BlockId id;
     bool finished = false;
-    bool doubted = false; // its service had failed lately: it is not waited for long
+    bool unwanted = false; // its block is settled without it
+    bool all_sent = false; // its last request has left
+    bool pinged = false;   // a question was sent after that request
+    Monotonic arrived;     // when that question was answered, so that the server had the whole block; 0: not yet
     Error error;
     Receipt receipt;
 };
@@ -48,6 +51,7 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     // `head`, with a coder. False: this stripe is not a full one.
     bool read(const StripeRead& from, u64 at);
     void abandon(); // nobody wants it any more: attempts end where they are
+    void release(); // calls `released`, once
     u64 room() const { return completed ? 0 : most - filled; }
     u64 blockSum(u32 index) const; // of the ready pages
     std::string diskClass() const; // that the policy wants; it is final once the geometry is chosen
@@ -58,6 +62,8 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     const ContentId content;
     const Policy policy;
     const u64 offset;
+    const u64 ticket; // older spans are sent first
+    std::function<void()> released;
     u32 most = 0; // bytes that it takes
     u32 filled = 0;
     Geometry geometry;

@@ -9,9 +9,10 @@ namespace skua::client {
 
 namespace {
 
-constexpr u64 kCallLimit = 8 * kSecond; // of one request to a block service
+constexpr u64 kCallLimit = 8 * kSecond; // of a block server's silence
 constexpr u64 kSlowAtLeast = 500 * kMillisecond, kSlowTimes = 3;
-constexpr std::size_t kAttemptsMost = 8; // of one block
+constexpr u64 kLookAgain = 100 * kMillisecond; // at a slow block
+constexpr std::size_t kAttemptsMost = 8;       // of one block
 
 std::vector<u64> label(const BlockJob& block, const BlockId& id, u32 first, u32 pages) {
     const BlockMix mix(id);
@@ -20,7 +21,8 @@ std::vector<u64> label(const BlockJob& block, const BlockId& id, u32 first, u32 
     return sums;
 }
 
-Task<> sendPiece(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt, u32 offset, u32 length) {
+Task<> sendPiece(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt, Transfer& transfer, u32 offset,
+                 u32 length) {
     const BlockJob& block = job->blocks[index];
     blocks::Piece piece;
     piece.service = attempt->service;
@@ -28,28 +30,30 @@ Task<> sendPiece(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attemp
     piece.offset = offset;
     piece.sums = label(block, attempt->id, offset / kPage, length / kPage);
     Buffer payload = block.bytes.slice(offset, length);
-    auto answer = co_await job->client.services.ask(attempt->service, std::move(piece), std::move(payload), kCallLimit);
+    auto answer =
+        co_await job->client.services.ask(attempt->service, std::move(piece), std::move(payload), kCallLimit, &transfer);
+    if (answer) transfer.moved += length;
     if (!answer && attempt->error.code == Code::Ok) attempt->error = answer.error();
     co_return Ok{};
 }
 
 // OpenBlock, pieces as they become ready, FinishBlock.
-Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt) {
+Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt, Transfer& transfer) {
     Services& services = job->client.services;
     blocks::OpenBlock open;
     open.service = attempt->service;
     open.incarnation = attempt->incarnation;
     open.id = attempt->id;
     open.most = job->block_length;
-    CO_TRY_OK(co_await services.ask(attempt->service, open, Buffer(), kCallLimit));
+    CO_TRY_OK(co_await services.ask(attempt->service, open, Buffer(), kCallLimit, &transfer));
     BlockJob& block = job->blocks[index];
     TaskGroup pieces;
     u32 sent = 0;
-    while (attempt->error.code == Code::Ok && !job->abandoned) {
+    while (!transfer.unwanted()) {
         const u32 there = block.ready - sent;
         if (there >= kMaxPiece || (job->sealedAll() && there > 0)) {
             const u32 n = std::min(there, kMaxPiece);
-            pieces.spawn(sendPiece(job, index, attempt, sent, n));
+            pieces.spawn(sendPiece(job, index, attempt, transfer, sent, n));
             sent += n;
             continue;
         }
@@ -60,7 +64,7 @@ Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::share
     (void)co_await pieces.all();
     // It took the block, and has given it up since: nothing was heard of us for a minute. It takes others.
     if (attempt->error.code == Code::NotFound) attempt->error = Error(Code::Unavailable, attempt->error.detail);
-    if (job->abandoned) { // its room need not wait until the service misses us
+    if (job->abandoned || attempt->unwanted) { // its room need not wait until the service misses us
         blocks::DropBlock drop;
         drop.service = attempt->service;
         drop.id = attempt->id;
@@ -73,11 +77,12 @@ Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::share
     finish.id = attempt->id;
     finish.length = job->block_length;
     finish.sum = job->blockSum(index);
-    CO_TRY(auto answer, co_await services.ask(attempt->service, finish, Buffer(), kCallLimit));
+    attempt->all_sent = true;
+    CO_TRY(auto answer, co_await services.ask(attempt->service, finish, Buffer(), kCallLimit, &transfer));
     co_return answer.reply.receipt;
 }
 
-Task<Result<Receipt>> writeWhole(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt) {
+Task<Result<Receipt>> writeWhole(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt, Transfer& transfer) {
     const BlockJob& block = job->blocks[index];
     blocks::WriteBlock write;
     write.service = attempt->service;
@@ -86,21 +91,26 @@ Task<Result<Receipt>> writeWhole(std::shared_ptr<SpanJob> job, u32 index, std::s
     write.sum = job->blockSum(index);
     write.sums = label(block, attempt->id, 0, job->block_length / kPage);
     Buffer payload = block.bytes.slice(0, job->block_length);
-    CO_TRY(auto answer, co_await job->client.services.ask(attempt->service, std::move(write), std::move(payload), kCallLimit));
+    Services& services = job->client.services;
+    attempt->all_sent = true;
+    CO_TRY(auto answer, co_await services.ask(attempt->service, std::move(write), std::move(payload), kCallLimit, &transfer));
+    transfer.moved = job->block_length;
     co_return answer.reply.receipt;
 }
 
 Task<> runAttempt(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt) {
+    Transfer transfer(job->client.services.transfers(), Way::kWrite, attempt->service, job->ticket, job->block_length);
+    transfer.unwanted = [&] { return job->abandoned || attempt->unwanted || attempt->error.code != Code::Ok; };
     // A block of one piece goes as one message: so wait until it is clear which it is.
-    while (!job->sealedAll() && !job->abandoned && job->blocks[index].ready <= kMaxPiece) {
+    while (!job->sealedAll() && !transfer.unwanted() && job->blocks[index].ready <= kMaxPiece) {
         auto more = job->changed.wait();
         (void)co_await more;
     }
     Result<Receipt> receipt = Error(Code::Stale, "given up");
-    if (!job->abandoned && job->sealedAll() && job->block_length <= kMaxPiece) {
-        receipt = co_await writeWhole(job, index, attempt);
-    } else if (!job->abandoned) {
-        receipt = co_await stream(job, index, attempt);
+    if (!transfer.unwanted() && job->sealedAll() && job->block_length <= kMaxPiece) {
+        receipt = co_await writeWhole(job, index, attempt, transfer);
+    } else if (!transfer.unwanted()) {
+        receipt = co_await stream(job, index, attempt, transfer);
     }
     if (receipt && (receipt->service != attempt->service || receipt->id != attempt->id || receipt->length != job->block_length ||
                     receipt->sum != job->blockSum(index)))
@@ -113,23 +123,33 @@ Task<> runAttempt(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attem
         attempt->error = Error();
     } else {
         attempt->error = receipt.error();
+        if (receipt.code() != Code::Stale) transfer.moved = 0;
     }
     job->changed.pulse();
     co_return Ok{};
 }
 
 // Services in distinct domains, away from those of the span's other blocks.
-std::vector<BlockServiceId> placeBlocks(SpanJob& job, u32 count, const std::vector<BlockServiceId>& taken) {
+std::vector<BlockServiceId> placeBlocks(SpanJob& job, u32 count, const std::vector<BlockServiceId>& taken,
+                                        const std::vector<BlockServiceId>& avoid) {
     Services& services = job.client.services;
     PlacementWish wish;
     wish.count = count;
     wish.bytes = job.block_length;
     wish.disk_class = job.diskClass();
     wish.taken = taken;
-    wish.avoid = job.avoid;
-    const auto& candidates = services.candidates();
+    wish.avoid = avoid;
+    const auto& candidates = services.candidatesFor(job.block_length);
+    for (const Candidate& c : candidates)
+        if (services.transfers().quiet(c.service)) wish.avoid.push_back(c.service);
     std::vector<BlockServiceId> placed;
     for (std::size_t i : place(candidates, wish, services.random())) placed.push_back(candidates[i].service);
+    if (placed.size() < count) {
+        wish.avoid = avoid;
+        wish.count = count - static_cast<u32>(placed.size());
+        wish.taken.insert(wish.taken.end(), placed.begin(), placed.end());
+        for (std::size_t i : place(candidates, wish, services.random())) placed.push_back(candidates[i].service);
+    }
     if (placed.size() < count) {
         const auto others = services.lastCandidates();
         wish.count = count - static_cast<u32>(placed.size());
@@ -168,76 +188,105 @@ u64 slowAt(const SpanJob& job) {
 
 bool takesNoBlocks(Code code) { return code == Code::ReadOnly || code == Code::Stale || code == Code::NotFound; }
 
+// A connection keeps its order, so the answer to this question proves that the block has crossed the link.
+Task<> ping(Services& services, std::shared_ptr<Attempt> attempt) {
+    blocks::Info request;
+    request.service = attempt->service;
+    const auto answer = co_await services.ask(attempt->service, request, Buffer(), kCallLimit);
+    if (answer) attempt->arrived = services.clock().now();
+    co_return Ok{};
+}
+
+// A disk that would have the block clearly sooner than this slow attempt; 0: none. The other disks of the same server count only
+// if the block has been waiting at that server, so that nothing is sent twice over a slow link.
+BlockServiceId soonerDisk(SpanJob& job, u32 index, const std::shared_ptr<Attempt>& slow) {
+    Services& services = job.client.services;
+    const Monotonic now = job.client.clock.now();
+    if (slow->all_sent && !std::exchange(slow->pinged, true)) services.background().spawn(ping(services, slow));
+    std::vector<BlockServiceId> avoid = job.avoid;
+    avoid.push_back(slow->service);
+    const Service* disk = job.client.cluster.service(slow->service);
+    if (disk && (slow->arrived.value == 0 || now.value - slow->arrived.value < kSlowAtLeast))
+        for (const auto& [id, other] : job.client.cluster.services())
+            if (other.server == disk->server) avoid.push_back(other.id);
+    const auto placed = placeBlocks(job, 1, othersOf(job, index), avoid);
+    if (placed.empty()) return {};
+    if (services.transfers().quiet(slow->service)) return placed[0];
+    const Load& load = services.transfers().load(Way::kWrite);
+    const u64 there = load.wait(placed[0], now, job.ticket) + load.timeFor(placed[0], job.block_length, now);
+    const bool sooner = !services.doubtful(placed[0]) && 2 * there < load.wait(slow->service, now, job.ticket);
+    return sooner ? placed[0] : BlockServiceId{};
+}
+
+// The disk for the next attempt, after all earlier ones have failed; 0: none.
+BlockServiceId diskAfterFailure(SpanJob& job, u32 index) {
+    const BlockJob& block = job.blocks[index];
+    const Attempt& last = *block.attempts.back();
+    const Code why = last.error.code;
+    if (why == Code::NoSpace) job.client.services.refused(last.service, job.block_length);
+    else if (takesNoBlocks(why)) job.client.services.refused(last.service, 0);
+    log::debug("block not written service={} error={}", last.service.value, last.error.message());
+    job.avoid.push_back(last.service);
+    if (block.attempts.size() >= kAttemptsMost) return {};
+    const auto placed = placeBlocks(job, 1, othersOf(job, index), job.avoid);
+    return placed.empty() ? BlockServiceId{} : placed[0];
+}
+
+// Nothing may be awaited between choosing the disk and this call, or another block of the span could choose the same domain.
+void startAttempt(SpanJob& job, u32 index, BlockServiceId disk) {
+    BlockJob& block = job.blocks[index];
+    const Service* service = job.client.cluster.service(disk);
+    auto attempt = std::make_shared<Attempt>();
+    attempt->service = disk;
+    attempt->incarnation = service ? service->incarnation : Incarnation{};
+    attempt->id = job.id.block(job.content);
+    job.client.services.stats.rewritten += !block.attempts.empty();
+    block.attempts.push_back(attempt);
+    job.client.services.background().spawn(runAttempt(job.shared_from_this(), index, attempt));
+}
+
+// Starts attempts until the block has a receipt, or is left out.
+Task<> makeAttempts(SpanJob& job, u32 index) {
+    BlockJob& block = job.blocks[index];
+    startAttempt(job, index, block.first);
+    for (u64 look_at = 0;;) {
+        std::vector<std::shared_ptr<Attempt>> running;
+        for (const auto& a : block.attempts) {
+            if (a->finished && a->error.code == Code::Ok && !block.won) block.won = a;
+            if (!a->finished) running.push_back(a);
+        }
+        if (block.won || (running.empty() && job.abandoned)) break;
+        if (running.empty()) {
+            const BlockServiceId next = diskAfterFailure(job, index);
+            if (next.value == 0) break;
+            startAttempt(job, index, next);
+            continue;
+        }
+        const u64 slow = slowAt(job), now = job.client.clock.now().value;
+        const bool watched = slow != 0 && running.size() == 1 && block.attempts.size() < kAttemptsMost && !job.abandoned;
+        if (watched && now >= std::max(slow, look_at)) {
+            if (const BlockServiceId sooner = soonerDisk(job, index, running[0]); sooner.value != 0) {
+                job.avoid.push_back(running[0]->service);
+                startAttempt(job, index, sooner);
+                continue;
+            }
+            // With nowhere else to go it is waited for, unless its disk has failed and not answered since.
+            if (job.client.services.doubtful(running[0]->service)) break;
+            look_at = now + kLookAgain;
+        }
+        // Anything that changes the answer pulses; only the passing of time does not.
+        Event::Waiter waiting(job.changed, watched ? &job.client.clock : nullptr, watched ? std::max(slow, look_at) - now : 0);
+        (void)co_await waiting;
+    }
+    if (block.won) block.took_ns = job.client.clock.now().value - job.completed_at.value;
+    for (const auto& attempt : block.attempts) attempt->unwanted = !attempt->finished;
+    co_return Ok{};
+}
+
 Task<> driveBlock(std::shared_ptr<SpanJob> job, u32 index) {
     BlockJob& block = job->blocks[index];
     Services& services = job->client.services;
-    BlockServiceId next = block.first;
-    for (;;) {
-        if (next.value != 0) {
-            const Service* service = job->client.cluster.service(next);
-            auto attempt = std::make_shared<Attempt>();
-            attempt->service = next;
-            attempt->doubted = services.doubtful(next);
-            attempt->incarnation = service ? service->incarnation : Incarnation{};
-            attempt->id = job->id.block(job->content);
-            block.attempts.push_back(attempt);
-            services.background().spawn(runAttempt(job, index, attempt));
-            next = {};
-        }
-        // Until one has a receipt, or another attempt is called for.
-        bool another = false;
-        for (;;) {
-            u32 running = 0;
-            for (const auto& a : block.attempts) {
-                if (a->finished && a->error.code == Code::Ok && !block.won) block.won = a;
-                if (!a->finished) running++;
-            }
-            if (block.won || running == 0) break;
-            const u64 slow = slowAt(*job), now = job->client.clock.now().value;
-            if (slow != 0 && now >= slow && running == 1 && block.attempts.size() < kAttemptsMost) {
-                another = true;
-                break;
-            }
-            // Anything that changes the answer pulses; only the passing of time does not.
-            if (slow > now) {
-                auto waiting = job->changed.wait(job->client.clock, slow - now);
-                (void)co_await waiting;
-            } else {
-                auto waiting = job->changed.wait();
-                (void)co_await waiting;
-            }
-        }
-        if (block.won) {
-            block.took_ns = job->client.clock.now().value - job->completed_at.value;
-            break;
-        }
-        if (job->abandoned) break;
-        const auto last = block.attempts.back();
-        if (another) {
-            services.failed(last->service);
-        } else {
-            const Code why = last->error.code;
-            if (why == Code::NoSpace) services.refused(last->service, job->block_length);
-            else if (takesNoBlocks(why)) services.refused(last->service, 0);
-            log::debug("block not written service={} error={}", last->service.value, last->error.message());
-        }
-        job->avoid.push_back(last->service);
-        services.stats.rewritten++;
-        const auto placed =
-            block.attempts.size() < kAttemptsMost ? placeBlocks(*job, 1, othersOf(*job, index)) : std::vector<BlockServiceId>{};
-        if (!placed.empty()) {
-            next = placed[0];
-            continue;
-        }
-        if (!another) break; // nowhere to go: left out
-        // Slow, and nowhere else to go: then it is waited for, unless it was tried in spite of doubt.
-        while (!last->finished && !last->doubted) {
-            auto waiting = job->changed.wait();
-            (void)co_await waiting;
-        }
-        if (last->finished && last->error.code == Code::Ok) block.won = last;
-        break;
-    }
+    co_await makeAttempts(*job, index);
     for (std::size_t i = 0; i < block.attempts.size(); i++) {
         const BlockServiceId disk = block.attempts[i]->service;
         co_await services.askForRoom(disk, job->block_length);
@@ -289,7 +338,7 @@ Task<> sendBlocks(std::shared_ptr<SpanJob> job) {
     const u32 least = total > have ? total - have : 0;
     std::vector<BlockServiceId> placed;
     for (bool fresh = false;;) {
-        placed = placeBlocks(*job, all, taken);
+        placed = placeBlocks(*job, all, taken, job->avoid);
         if (placed.size() >= all) break;
         // Somebody may be back whom the hints still call silent; that is worth one question a second.
         if (placed.size() >= least) {
@@ -381,7 +430,9 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
             log::warn("written with fewer blocks than its scheme, for want of disks blocks={} of={} content={}{}", whole, all,
                       job->content.value, often.skipped());
     }
+    for (BlockJob& b : job->blocks) b.bytes = Buffer(); // attempts that still run are unwanted, and take no more of them
     job->finished = true;
+    job->release();
     job->changed.pulse();
     co_return Ok{};
 }

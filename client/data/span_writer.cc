@@ -19,6 +19,12 @@ SpanWriter::SpanWriter(Client& client, NewId id, ContentId content, const Policy
 
 SpanWriter::~SpanWriter() {
     if (!job_->finished) job_->abandon();
+    job_->release();
+}
+
+void SpanWriter::onRelease(std::function<void()> released) {
+    job_->released = std::move(released);
+    if (job_->finished) job_->release();
 }
 
 u64 SpanWriter::room() const { return job_->room(); }
@@ -99,13 +105,8 @@ void NewSpan::complete() {
 }
 
 void NewSpan::cancel() {
-    endWriter();
-    made.reset();
-}
-
-void NewSpan::endWriter() {
     writer.reset();
-    if (budget_) budget_->give(std::exchange(bytes_, 0));
+    made.reset();
 }
 
 // --- SpanQueue -------------------------------------------------------------------------------------------
@@ -125,14 +126,12 @@ u64 SpanQueue::underWay() const {
     return bytes;
 }
 
-Task<Result<>> SpanQueue::settle(u64 most_under_way) {
+Task<Result<>> SpanQueue::collect() {
     std::erase_if(open_, [](const NewSpanPtr& span) { return !span->writer; });
     for (const NewSpanPtr& span : open_) {
-        if (!span->writer || !span->complete_) continue;
-        if (!span->writer->done() && underWay() <= most_under_way) continue;
-        auto made = co_await span->writer->finish();
-        if (!span->writer) continue; // cancelled meanwhile
-        span->endWriter();
+        if (!span->writer || !span->complete_ || !span->writer->done()) continue;
+        auto made = co_await span->writer->finish(); // does not wait
+        span->writer.reset();
         if (made.code() == Code::NoSpace) { // spans that are still trying disks will know more about which are full
             const auto later = co_await drain();
             co_return later.code() == Code::NoSpace ? later.error() : made.error();
@@ -142,15 +141,35 @@ Task<Result<>> SpanQueue::settle(u64 most_under_way) {
     co_return Ok{};
 }
 
+Task<Result<>> SpanQueue::drain() {
+    for (;;) {
+        CO_TRY_OK(co_await collect());
+        if (!busy()) co_return Ok{};
+        auto released = released_->wait();
+        (void)co_await released;
+    }
+}
+
 Task<Result<NewSpanPtr>> SpanQueue::open(u64 offset, u64 length) {
-    CO_TRY_OK(co_await settle(kFullSpansUnderWay * memoryOf(full_)));
-    const u64 bytes = memoryOf(length == 0 ? full_ : length);
-    if (!client_.spanBudget.tryTake(bytes)) {
-        CO_TRY_OK(co_await drain());
-        client_.spanBudget.take(bytes);
+    const u64 bytes = memoryOf(length == 0 ? full_ : length), least = kFullSpansUnderWay * memoryOf(full_);
+    Budget& budget = client_.spanBudget;
+    for (;;) {
+        CO_TRY_OK(co_await collect());
+        if (!busy()) {
+            budget.take(bytes);
+            break;
+        }
+        const u64 window = std::max(least, client_.services.transfers().window(Way::kWrite));
+        if (underWay() <= window && budget.tryTake(bytes, window > least ? client_.options.span_budget_more : 0)) break;
+        auto released = released_->wait();
+        (void)co_await released;
     }
     auto writer = std::make_unique<SpanWriter>(client_, id_, content_, policy_, offset, length);
-    open_.push_back(std::make_shared<NewSpan>(std::move(writer), client_.spanBudget, bytes));
+    writer->onRelease([&budget, bytes, released = released_] {
+        budget.give(bytes);
+        released->pulse();
+    });
+    open_.push_back(std::make_shared<NewSpan>(std::move(writer), bytes));
     co_return open_.back();
 }
 

@@ -30,6 +30,8 @@ public:
     ~SpanWriter();
     SpanWriter(const SpanWriter&) = delete;
 
+    // Calls this once, when the span needs its memory no longer: it is done, or this writer is destroyed.
+    void onRelease(std::function<void()> released);
     u64 room() const;
     u64 filled() const;
     // Takes up to room() bytes: how many. Starts sending what is whole.
@@ -47,14 +49,12 @@ private:
     std::shared_ptr<SpanJob> job_;
 };
 
-// A span from its first byte until its commit. It has a share of the memory budget as long as it has a writer.
+// A span from its first byte until its commit. It has a share of the memory budget until its blocks are written.
 class NewSpan {
 public:
     explicit NewSpan(shard::SpanWithProofs written) : made(std::move(written)) {}
-    NewSpan(std::unique_ptr<SpanWriter> with, Budget& budget, u64 taken)
-        : writer(std::move(with)), budget_(&budget), bytes_(taken) {}
+    NewSpan(std::unique_ptr<SpanWriter> with, u64 memory) : writer(std::move(with)), bytes_(memory) {}
     NewSpan(const NewSpan&) = delete;
-    ~NewSpan() { endWriter(); }
     static std::shared_ptr<NewSpan> hole(u64 from, u64 to);
 
     void complete(); // no more bytes follow
@@ -67,8 +67,6 @@ public:
 
 private:
     friend class SpanQueue;
-    void endWriter();
-    Budget* budget_ = nullptr;
     u64 bytes_ = 0;
     bool complete_ = false;
 };
@@ -88,19 +86,20 @@ public:
     // `policy` is resolved.
     SpanQueue(Client& client, NewId id, ContentId content, Policy policy);
 
-    // Waits until at most two full spans are under way; until none is, if the budget is used up. So one span never waits for
-    // other queues. `length`: 0 if it is not known yet. An error is that of an earlier span.
+    // Waits until the spans under way fit the window, and the budget has room. The window is two full spans, or what keeps all
+    // disks busy (Transfers::window). With no span under way it overdraws the budget, so it never waits for other queues.
+    // `length`: 0 if it is not known yet. An error is that of an earlier span.
     Task<Result<NewSpanPtr>> open(u64 offset, u64 length);
     // Starts the spans of [from, to), with holes for long runs of zeros.
     Task<Result<>> write(SpanSource& source, u64 from, u64 to, std::vector<NewSpanPtr>& into);
     // Waits for the receipts of all complete spans. An error is that of one span; call it again for the others.
-    Task<Result<>> drain() { return settle(0); }
+    Task<Result<>> drain();
     // The records of these spans, which are complete and in order. Holes that touch are joined.
     Task<Result<std::vector<shard::SpanWithProofs>>> finish(const std::vector<NewSpanPtr>& spans);
     bool busy() const { return underWay() > 0; }
 
 private:
-    Task<Result<>> settle(u64 most_under_way);
+    Task<Result<>> collect(); // the spans that are done
     Task<Result<>> writeData(SpanSource& source, u64 from, u64 to, std::vector<NewSpanPtr>& into);
     u64 underWay() const; // bytes
     u64 memoryOf(u64 length) const;
@@ -111,6 +110,7 @@ private:
     const Policy policy_;
     const u64 full_; // bytes of the file in a full span
     std::vector<NewSpanPtr> open_;
+    std::shared_ptr<Event> released_ = std::make_shared<Event>(); // pulses when a span is done or cancelled
 };
 
 } // namespace skua::client

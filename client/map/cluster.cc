@@ -120,6 +120,7 @@ void Cluster::install(registry::GetMap::Reply&& reply) {
             if (auto old = services_.find(d.id.value); old != services_.end()) s = old->second;
             else s.free = d.capacity;
             s.id = d.id;
+            s.server = d.server;
             lastDisk_ = std::max(lastDisk_, d.id);
             s.disk_class = d.disk_class;
             s.capacity = d.capacity;

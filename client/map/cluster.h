@@ -25,6 +25,7 @@ namespace skua::client {
 // One disk, as far as placing and reading blocks needs to know.
 struct Service {
     BlockServiceId id;
+    ServerId server;
     net::Address address; // empty: its server is not registered
     std::string domain, disk_class;
     Incarnation incarnation;

@@ -9,8 +9,6 @@ namespace skua::client {
 
 namespace {
 
-constexpr std::size_t kReadsKept = 128;
-constexpr u64 kHedgeMin = 30 * kMillisecond, kHedgeMax = 700 * kMillisecond;
 constexpr u64 kHedgeCost = 20, kHedgeTokensMost = 64 * kHedgeCost;
 constexpr u64 kProbeFirst = 1 * kSecond, kProbeMost = 30 * kSecond, kTrustAnswer = 5 * kSecond;
 constexpr u64 kProbeAway = 1 * kSecond; // who is waited for no more is asked so often how it is
@@ -32,9 +30,11 @@ constexpr std::size_t kReportedMost = 4096;
 Services::Services(Clock& clock, net::Transport& transport, Cluster& cluster, Random random, Patience patience)
     : clock_(clock), transport_(transport), cluster_(cluster), random_(random), patience_(patience) {}
 
-Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u32 level, Buffer payload, u64 limit_ns) {
-    const u64 start = clock_.now().value, end = start + limit_ns;
+Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u32 level, Buffer payload, u64 limit_ns,
+                                          const Transfer* transfer) {
     const bool read = !body.empty() && static_cast<u8>(body[0]) == blocks::ReadBlock::kTag;
+    u64 end = clock_.now().value + limit_ns;
+    bool busy = false;
     u64 pause = 4 * kMillisecond;
     for (;;) {
         const Service* service = cluster_.service(id);
@@ -46,51 +46,50 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
         message.body = body;
         message.level = level;
         message.payload = payload;
-        const u64 sent = clock_.now().value;
-        if (sent >= end) co_return Error(Code::Busy, "block service " + std::to_string(id.value) + " stayed too busy");
+        const Monotonic sent = clock_.now();
+        if (sent.value >= end) co_return Error(Code::Busy, "block service " + std::to_string(id.value) + " stayed too busy");
         stats.calls++;
-        auto answer = co_await transport_.call(to, std::move(message), end - sent);
+        Task<Result<net::Message>> asking = transfer ? transfers_.call(*transfer, to, std::move(message), limit_ns)
+                                                     : transport_.call(to, std::move(message), end - sent.value);
+        auto answer = co_await std::move(asking);
         const Code code = answer.code();
+        if (transfer && code == Code::Expired) co_return answer;
         if (code == Code::Unavailable || code == Code::OutcomeUnknown) {
-            failed(id, code == Code::Unavailable && clock_.now().value - sent < kAtOnce);
+            // A question that is stuck behind blocks on a slow link says nothing about the disk.
+            const bool stuck = !transfer && code == Code::OutcomeUnknown && transfers_.heardSince(id, sent);
+            const u64 waited = std::min(clock_.now().value - sent.value, limit_ns);
+            if (!stuck)
+                failed(id, Monotonic{clock_.now().value - (transfer ? waited : 0)},
+                       code == Code::Unavailable && waited < kAtOnce);
             co_return answer.error();
         }
         if (code == Code::Busy) {
+            if (transfer && !std::exchange(busy, true))
+                end = clock_.now().value + limit_ns; // it may have waited long for its turn
             Sleep nap(clock_, pause / 2 + random_.below(pause));
             co_await nap;
             pause = std::min(pause * 2, 200 * kMillisecond);
             continue;
         }
-        answered(id, clock_.now().value - sent, read && code == Code::Ok);
+        answered(id);
+        if (read && code == Code::Ok) hedgeTokens_ = std::min(hedgeTokens_ + 1, kHedgeTokensMost);
         if (code == Code::Stale) cluster_.suspectMap();
         co_return answer;
     }
 }
 
-void Services::answered(BlockServiceId service, u64 ns, bool read) {
+void Services::answered(BlockServiceId service) {
     Health& h = health_[service.value];
     h.answered = clock_.now();
     if (h.failures != 0) candidatesEdition_ = ~0ull;
     h.failures = 0;
     h.refuses = h.givenUp = false;
-    h.latency_ns = h.latency_ns == 0 ? ns : (h.latency_ns * 7 + ns) / 8;
-    if (!read) return;
-    hedgeTokens_ = std::min(hedgeTokens_ + 1, kHedgeTokensMost);
-    if (reads_.size() < kReadsKept) reads_.push_back(ns);
-    else reads_[nextRead_] = ns;
-    nextRead_ = (nextRead_ + 1) % kReadsKept;
-    if (reads_.size() >= 16 && nextRead_ % 16 == 0) {
-        std::vector<u64> sorted = reads_;
-        const auto at = sorted.begin() + static_cast<std::ptrdiff_t>(sorted.size() * 95 / 100);
-        std::nth_element(sorted.begin(), at, sorted.end());
-        percentile_ = *at;
-    }
 }
 
-void Services::failed(BlockServiceId service, bool refused_connection) {
+void Services::failed(BlockServiceId service, Monotonic since, bool refused_connection) {
     Health& h = health_[service.value];
     stats.failures++;
-    if (h.failures == 0) h.failing_since = clock_.now();
+    if (h.failures == 0) h.failing_since = since;
     h.refuses = refused_connection;
     const u64 pause = std::min(kProbeFirst << std::min(h.failures, 5u), kProbeMost);
     h.failures++;
@@ -119,7 +118,7 @@ Task<> Services::askForRoom(BlockServiceId service, u64 bytes) {
     const Service* known = cluster_.service(service);
     const bool refused = h.refused_until > clock_.now() && h.refused_bytes != 0;
     h.written += bytes;
-    if (!known || h.failures != 0) co_return Ok{};
+    if (!known || h.failures != 0 || transfers_.quiet(service)) co_return Ok{};
     // A fast writer can fill a disk between two reports, so what it has written counts, too.
     const u64 last_heard = h.room_until.value == 0 ? known->free : std::min(known->free, h.room);
     if (!refused && last_heard >= kNearlyFull + h.written) co_return Ok{};
@@ -237,7 +236,6 @@ const std::vector<Candidate>& Services::candidates() {
         c.disk_class = s.disk_class;
         c.writable = s.state == registry::DiskState::kUp && !doubtful(s.id);
         if (auto h = health_.find(id); h != health_.end()) {
-            c.latency_ns = h->second.latency_ns;
             if (h->second.takesNothing(now)) c.writable = false;
             else if (h->second.refused_until.value > now) c.free = std::min(c.free, h->second.refused_bytes - 1);
         }
@@ -255,6 +253,17 @@ const std::vector<Candidate>& Services::candidates() {
     roomByDomain_.clear();
     for (const auto& [domain, bytes] : room) roomByDomain_.push_back(bytes);
     std::sort(roomByDomain_.begin(), roomByDomain_.end(), std::greater<>());
+    return candidates_;
+}
+
+const std::vector<Candidate>& Services::candidatesFor(u64 bytes) {
+    (void)candidates();
+    const Load& load = transfers_.load(Way::kWrite);
+    const Monotonic now = clock_.now();
+    for (Candidate& c : candidates_) {
+        c.latency_ns = load.timeFor(c.service, bytes, now);
+        c.queue_ns = load.wait(c.service, now);
+    }
     return candidates_;
 }
 
@@ -358,11 +367,6 @@ bool Services::waitForMore() {
     if (now.value - shortAt_.value > kShortAnew) shortSince_ = now;
     shortAt_ = now;
     return now.value - shortSince_.value < patience_.place_ns;
-}
-
-u64 Services::hedgeAfter() const {
-    if (percentile_ == 0) return kHedgeMax;
-    return std::clamp(3 * percentile_, kHedgeMin, kHedgeMax);
 }
 
 bool Services::mayRefresh() {

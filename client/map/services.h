@@ -2,12 +2,12 @@
 //
 //   CO_TRY(auto answer, co_await services.ask(id, request, {}, 5 * kSecond));     answer.reply, answer.payload
 //
-// Latencies and failures are kept per disk. One that failed is doubtful until it answers again (it is probed
-// in the background, after 1 s, doubling to 30 s): readers take others at once, writers place elsewhere.
-// Answers such as NotFound or Corrupt are answers, not failures. Busy is repeated here until the limit. One that stays
-// away is worth waiting for only so long (Patience): then it is `away`, and who needs it fails at once; a hard mount waits as
-// long as nobody has said that it is dead (DiskWait). What outlives its caller (hedged reads, slow writes, reports) runs in
-// background(): whoever spawns there owns its state by shared_ptr.
+// Failures are kept per disk; transfers.h keeps queues and speeds. One that failed is doubtful until it answers again (it is
+// probed in the background, after 1 s, doubling to 30 s): readers take others at once, writers place elsewhere. Answers such as
+// NotFound or Corrupt are answers, not failures. Busy is repeated here until the limit. One that stays away is worth waiting for
+// only so long (Patience): then it is `away`, and who needs it fails at once; a hard mount waits as long as nobody has said that
+// it is dead (DiskWait). What outlives its caller (hedged reads, slow writes, reports) runs in background(): whoever spawns there
+// owns its state by shared_ptr.
 #pragma once
 
 #include <algorithm>
@@ -17,6 +17,7 @@
 #include <vector>
 #include "blocks/messages.h"
 #include "client/map/cluster.h"
+#include "client/map/transfers.h"
 #include "core/data/placement.h"
 #include "core/wire/level.h"
 
@@ -41,10 +42,13 @@ public:
         Buffer payload;
     };
     // NotFound with the service's id: not in the map. Unavailable, OutcomeUnknown: it failed.
+    // A request that belongs to a `transfer` goes through transfers(), with its time limits and errors.
     template <class R>
-    Task<Result<Answer<R>>> ask(BlockServiceId service, R request, Buffer payload, u64 limit_ns) {
+    Task<Result<Answer<R>>> ask(BlockServiceId service, R request, Buffer payload, u64 limit_ns,
+                                const Transfer* transfer = nullptr) {
         const std::string body = net::encodeRequest(request);
-        CO_TRY(net::Message message, co_await call(service, body, wire::levelOf(request), std::move(payload), limit_ns));
+        CO_TRY(net::Message message,
+               co_await call(service, body, wire::levelOf(request), std::move(payload), limit_ns, transfer));
         Answer<R> answer;
         if (!wire::decode(message.body, answer.reply)) co_return Error(Code::Corrupt, "a block service's reply does not decode");
         answer.payload = std::move(message.payload);
@@ -53,7 +57,6 @@ public:
 
     // Not to be asked if there are others: it failed lately, or the map says that it is gone.
     bool doubtful(BlockServiceId service);
-    void failed(BlockServiceId service, bool refused_connection = false);
     // Doubtful for longer than patience lasts, or the map says that it is dead. It is probed every second.
     bool away(BlockServiceId service);
     void giveUp(BlockServiceId service); // patience is over, if it fails
@@ -70,8 +73,10 @@ public:
     // After each block of `bytes`: asks a disk that may be nearly full how much room it has left, because its report is seconds
     // old.
     Task<> askForRoom(BlockServiceId service, u64 bytes);
-    // Where blocks can go now; rebuilt when the map changes. Latencies are as seen from here.
+    // Where blocks can go now; rebuilt when the map changes.
     const std::vector<Candidate>& candidates();
+    // The same, with the times that blocks of so many bytes would take now.
+    const std::vector<Candidate>& candidatesFor(u64 bytes);
     // Those too that failed lately but that the map calls up: better tried than a block left out.
     std::vector<Candidate> lastCandidates();
     // What could be written to, for who finds too few candidates for blocks of so many bytes.
@@ -94,11 +99,9 @@ public:
     Task<> freshenRoom(u64 room);
     // Too few are live: whether they are worth waiting for. Only for place_ns since it began, whoever waits: then false.
     bool waitForMore();
-    // After this long without an answer another one is asked: 3 x the 95th percentile of reads, 30 ms..700 ms.
-    u64 hedgeAfter() const;
     // At most once a second: map and hints are worth asking for again.
     bool mayRefresh();
-    // Takes one of the permits for extra reads (at most 5 % of all, and a few at the start).
+    // Takes one of the permits for extra reads (at most 5 % of all).
     bool mayHedge();
 
     // Tells the content's shard that a block is bad or missing; each block once in ten minutes.
@@ -106,6 +109,7 @@ public:
     void setReport(Report report) { report_ = std::move(report); }
     void reportBad(BlockServiceId service, const BlockId& block);
 
+    Transfers& transfers() { return transfers_; }
     TaskGroup& background() { return background_; }
     Random& random() { return random_; }
     Clock& clock() { return clock_; }
@@ -122,7 +126,6 @@ private:
     void waitEnds();
 
     struct Health {
-        u64 latency_ns = 0;   // moving average
         u32 failures = 0;     // in a row
         bool refuses = false; // the last of them: a connection was refused
         bool givenUp = false; // somebody waited for it in vain
@@ -138,8 +141,10 @@ private:
         bool probing = false;
         bool takesNothing(u64 now) const { return refused_until.value > now && refused_bytes == 0; }
     };
-    Task<Result<net::Message>> call(BlockServiceId service, std::string body, u32 level, Buffer payload, u64 limit_ns);
-    void answered(BlockServiceId service, u64 ns, bool read);
+    Task<Result<net::Message>> call(BlockServiceId service, std::string body, u32 level, Buffer payload, u64 limit_ns,
+                                    const Transfer* transfer);
+    void answered(BlockServiceId service);
+    void failed(BlockServiceId service, Monotonic since, bool refused_connection);
     Task<> probe(BlockServiceId service);
     void startProbe(BlockServiceId service, Health& health);
     static Task<> refreshMap(Cluster& cluster, std::shared_ptr<Event> done);
@@ -156,16 +161,14 @@ private:
     Monotonic candidatesAt_, refreshedAt_, freshenAgain_;
     Monotonic shortSince_, shortAt_; // too few were live: first, last
     std::vector<u64> roomByDomain_;  // of the candidates', the largest first
-    std::vector<u64> reads_;         // a ring of the last latencies
-    std::size_t nextRead_ = 0;
-    u64 percentile_ = 0;       // the 95th of them; 0: too few
-    u64 hedgeTokens_ = 8 * 20; // a read earns 1, a hedge costs 20
+    u64 hedgeTokens_ = 0;            // a read earns 1, a hedge costs 20
     std::map<BlockId, Monotonic> reported_;
     Report report_;
     std::function<void(const std::string&)> waitingTold_;
     u32 waits_ = 0;
     Monotonic waitsSince_;
     TaskGroup background_;
+    Transfers transfers_{clock_, transport_, cluster_, background_};
 };
 
 // In the scope of who waits for disks that are away, on a hard mount: the first that has waited for a second is said in the

@@ -112,7 +112,7 @@ Policy defaultPolicy(u32 domains) {
     if (domains >= 14) large = {~0ull, 10, 4};
     else if (domains >= 6) large = {~0ull, 4, 2};
     else if (domains >= 3) large = {~0ull, 1, 2};
-    if (large.data > 1) p.scheme.push_back({128u << 10, 1, 2});
+    if (large.data > 1) p.scheme.push_back({kDefaultCell, 1, 2}); // one request reads such a file
     p.scheme.push_back(large);
     p.cell = kDefaultCell;
     p.span = large.data * kBlockAim;

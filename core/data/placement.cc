@@ -25,9 +25,26 @@ std::size_t draw(std::size_t count, u64 total, Random& random, Weight weight) {
     return count - 1;
 }
 
-// Clearly lower: by a fifth. Else free space alone decides. Never seen is no reason to prefer.
-bool clearlyFaster(const Candidate& a, const Candidate& b) {
-    return a.latency_ns != 0 && b.latency_ns != 0 && a.latency_ns < b.latency_ns - b.latency_ns / 5;
+// Never seen is no reason to prefer.
+bool clearlyFaster(const Candidate& a, const Candidate& b) { return a.latency_ns != 0 && 2 * a.latency_ns <= b.latency_ns; }
+
+// Replaces the drawn disk and its domain if another disk would finish clearly sooner. The search begins at the drawn domain, so
+// that equally good disks are chosen equally often.
+void yieldToSooner(std::span<const Candidate> all, const std::vector<Domain>& domains, std::size_t& domain, std::size_t& chosen) {
+    constexpr u64 kLeastGain = 20 * kMillisecond;
+    const auto finish = [&](std::size_t i) { return all[i].queue_ns + all[i].latency_ns; };
+    if (finish(chosen) <= kLeastGain) return;
+    const u64 least_free = all[chosen].free - all[chosen].free / 8;
+    u64 to_beat = finish(chosen) - std::max(kLeastGain, finish(chosen) / 8);
+    for (std::size_t step = 0, first = domain; step < domains.size(); step++) {
+        const std::size_t d = (first + step) % domains.size();
+        for (const std::size_t i : domains[d].services) {
+            if (all[i].latency_ns == 0 || all[i].free < least_free || finish(i) >= to_beat) continue;
+            to_beat = finish(i) - finish(i) / 8;
+            chosen = i;
+            domain = d;
+        }
+    }
 }
 
 // By domain name, so that the outcome does not hang on the candidates' order of arrival.
@@ -79,6 +96,7 @@ std::vector<std::size_t> place(std::span<const Candidate> candidates, const Plac
                 chosen = other;
                 domain = other_domain;
             }
+            yieldToSooner(candidates, domains, domain, chosen);
             out.push_back(chosen);
             taken.insert(candidates[chosen].domain);
             total -= domains[domain].free;

@@ -1,8 +1,11 @@
 // Placement: which block services take the blocks of a span. Pure.
 //
 // Failure domains are drawn at random with a weight of their free space, without repeating one; within a
-// domain a service the same way. Each draw is made twice and the one whose latency was clearly lower wins
+// domain a service the same way. Each draw is made twice, and the second wins if it is at least twice as fast
 // ("power of two choices"), so that a slow disk gets less without being named broken.
+//
+// The drawn disk then yields to the one that would finish the block first, among those with about as much free space or more.
+// So no disk idles beside a queued one of its size, and disks of different sizes still fill up together.
 #pragma once
 
 #include <span>
@@ -18,8 +21,9 @@ struct Candidate {
     std::string domain;    // failure domain
     u64 free = 0;          // bytes
     bool writable = false; // up, not read-only, not draining
-    u64 latency_ns = 0;    // as the caller has seen it; 0: never
+    u64 latency_ns = 0;    // how long it takes for the block; 0: unknown
     std::string disk_class;
+    u64 queue_ns = 0; // how long it takes for what the caller has given it before
 };
 
 struct PlacementWish {

@@ -192,8 +192,8 @@ def bench_space(record):
     count = 10_000
     with tempfile.TemporaryDirectory(prefix="skua-space-") as scratch, sparse_file_system(scratch) as sparse:
         sizes = mixed_files(f"{scratch}/files", count)
-        # Files up to 64 KiB stay with the metadata, files up to 128 KiB have three copies, and the others use 4+2.
-        ideal = sum(size * (3 if size <= 128 << 10 else 1.5) for size in sizes if size > 64 << 10)
+        # Files up to 64 KiB stay with the metadata, files up to 256 KiB have three copies, and the others use 4+2.
+        ideal = sum(size * (3 if size <= 256 << 10 else 1.5) for size in sizes if size > 64 << 10)
         for unit, folder in (("G", scratch), ("T", sparse)):
             if not folder:
                 print("Disks of 1 TiB are not measured, because that needs mkfs.ext4 and a loop mount.")

@@ -5,7 +5,7 @@ import hashlib, os, random, sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, main, promise, wait_for
 
-SIZES = [0, 1, 4095, 4096, 4097, 65536, 65537, 128 * 1024, 128 * 1024 + 1, 1 << 20, (1 << 20) + 5, (16 << 20) - 1, 16 << 20, (16 << 20) + 1, 40 << 20]
+SIZES = [0, 1, 4095, 4096, 4097, 65536, 65537, 256 * 1024, 256 * 1024 + 1, 1 << 20, (1 << 20) + 5, (16 << 20) - 1, 16 << 20, (16 << 20) + 1, 40 << 20]
 
 
 def some_bytes(size, seed):

@@ -23,7 +23,7 @@ TEST_P(Sizes, AFileReadsBackAsItWasWritten) {
     EXPECT_TRUE(*back == data);
 }
 INSTANTIATE_TEST_SUITE_P(Writer, Sizes,
-                         testing::Values(0, 1, 4096, 4097, 100'000, 128u << 10, (128u << 10) + 1, 1u << 20, (1u << 20) + 8,
+                         testing::Values(0, 1, 4096, 4097, 100'000, 256u << 10, (256u << 10) + 1, 1u << 20, (1u << 20) + 8,
                                          (4u << 20) + 12'344, 16u << 20, (16u << 20) + 8, 40'000'000));
 
 TEST(Writer, SmallContentsStayInTheShard) {

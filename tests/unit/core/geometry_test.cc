@@ -104,8 +104,8 @@ TEST(Geometry, DefaultSchemesFollowTheNumberOfDomains) {
     };
     EXPECT_EQ(scheme(1, 1 << 20), std::make_pair(1, 0));
     EXPECT_EQ(scheme(3, 1 << 20), std::make_pair(1, 2));
-    EXPECT_EQ(scheme(6, 128 << 10), std::make_pair(1, 2));
-    EXPECT_EQ(scheme(6, (128 << 10) + 1), std::make_pair(4, 2));
+    EXPECT_EQ(scheme(6, 256 << 10), std::make_pair(1, 2));
+    EXPECT_EQ(scheme(6, (256 << 10) + 1), std::make_pair(4, 2));
     EXPECT_EQ(scheme(13, 1 << 20), std::make_pair(4, 2));
     EXPECT_EQ(scheme(14, 1 << 20), std::make_pair(10, 4));
     EXPECT_EQ(geometry::maxSpan(geometry::defaultPolicy(6)), 16u << 20);

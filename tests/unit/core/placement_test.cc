@@ -59,11 +59,51 @@ TEST(Placement, SlowServicesGetLess) {
     Random rng(5);
     std::vector<Candidate> all{at(1, "a"), at(2, "b")};
     all[0].latency_ns = kMillisecond;
-    all[1].latency_ns = 50 * kMillisecond;
+    all[1].latency_ns = 15 * kMillisecond;
     std::map<u32, int> count;
     for (int round = 0; round < 4000; round++) count[services(all, place(all, {1, 4096, "", {}, {}}, rng))[0]]++;
     EXPECT_NEAR(count[1], 3000, 150); // it loses whenever both are drawn
     EXPECT_GT(count[2], 500);         // and is still asked now and then
+}
+
+TEST(Placement, AMuchSlowerDiskGetsBlocksOnlyWhenItIsClearlyEmptier) {
+    Random rng(5);
+    std::vector<Candidate> all{at(1, "a"), at(2, "b")};
+    all[0].latency_ns = 200 * kMillisecond;
+    all[1].latency_ns = 2 * kSecond;
+    for (const u64 fast_free : {100u, 80u}) {
+        all[0].free = fast_free << 30;
+        int slow = 0;
+        for (int round = 0; round < 1000; round++) slow += place(all, {1, 4096, "", {}, {}}, rng)[0] == 1;
+        EXPECT_NEAR(slow, fast_free == 100 ? 0 : 309, 50);
+    }
+}
+
+// Each block adds to its disk's queue, and nothing is worked off: the disks are the limit.
+std::vector<std::size_t> placeAndQueue(std::vector<Candidate>& all, u32 count, u64 bytes, Random& rng) {
+    for (Candidate& c : all) c.latency_ns = 200 * kMillisecond;
+    const auto chosen = place(all, {count, bytes, "", {}, {}}, rng);
+    for (const std::size_t i : chosen) {
+        all[i].queue_ns += all[i].latency_ns;
+        all[i].free -= bytes;
+    }
+    return chosen;
+}
+
+TEST(Placement, NoDiskIdlesBesideAQueuedOne) {
+    Random rng(5);
+    for (int round = 0; round < 50; round++) {
+        std::vector<Candidate> all{at(1, "a"), at(2, "a"), at(3, "b"), at(4, "b"), at(5, "c"), at(6, "c")};
+        for (int span = 0; span < 4; span++) placeAndQueue(all, 3, 4u << 20, rng);
+        for (const Candidate& c : all) EXPECT_EQ(c.queue_ns, 400 * kMillisecond);
+    }
+}
+
+TEST(Placement, QueuesDoNotFillASmallDiskBeforeALargeOne) {
+    Random rng(5);
+    std::vector<Candidate> all{at(1, "a", 40ull << 30), at(2, "a", 10ull << 30)};
+    while (all[0].free > 20ull << 30) placeAndQueue(all, 1, 4u << 20, rng);
+    EXPECT_NEAR(static_cast<double>(all[1].free >> 20), 5 << 10, 500);
 }
 
 TEST(Placement, AClassIsPreferredAndNotInsistedOn) {

@@ -11,7 +11,10 @@ Task<Result<net::Message>> FakeTransport::call(net::Address to, net::Message req
         auto answer = co_await group(to.text, std::move(request), limit_ns);
         co_return answer;
     }
-    const u32 id = static_cast<u32>(std::stoul(to.text.substr(1)));
+    blocks::Request decoded;
+    CHECK(wire::decode(request.body, decoded));
+    const u32 named = std::visit([](const auto& r) { return r.service.value; }, decoded);
+    const u32 id = hardware ? named : static_cast<u32>(std::stoul(to.text.substr(1)));
     Disk& disk = disks.at(id);
     Sleep way(clock_, std::min(disk.fault.delay_ns, limit_ns));
     if (disk.fault.refuse) co_return Error(Code::Unavailable, "connection refused");
@@ -26,8 +29,11 @@ Task<Result<net::Message>> FakeTransport::call(net::Address to, net::Message req
         co_await rest;
         co_return Error(Code::OutcomeUnknown, "no answer in time");
     }
-    blocks::Request decoded;
-    CHECK(wire::decode(request.body, decoded));
+    if (hardware) {
+        const u64 until = clock_.now().value + limit_ns;
+        co_await hardware(decoded, request.payload.size());
+        if (clock_.now().value > until) co_return Error(Code::OutcomeUnknown, "no answer in time");
+    }
     co_return serve(BlockServiceId{id}, disk, decoded, request.payload);
 }
 
@@ -111,12 +117,25 @@ static net::Message answerOf(const Reply& reply) {
     return m;
 }
 
+static net::Message zerosFor(const blocks::ReadBlock& read) {
+    static const Buffer zeros = Buffer::copyOf(std::string(kMaxPiece, '\0'));
+    const u64 plain = plainSum(zeros.data(), kPage);
+    const BlockMix mix(read.id);
+    blocks::ReadBlock::Reply reply;
+    for (u32 at = read.offset; at < read.offset + read.length; at += kPage) reply.sums.push_back(plain ^ mix(at / kPage));
+    net::Message m = answerOf(reply);
+    m.payload = zeros.slice(0, read.length);
+    return m;
+}
+
 Result<net::Message> FakeTransport::finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum) {
     Stored& s = disk.blocks[block];
-    s.bytes.resize(length);
-    std::vector<u64> sums(length / kPage);
-    makePageSums(block, 0, reinterpret_cast<const u8*>(s.bytes.data()), sums);
-    if (blockSum(block, sums) != sum) return Error(Code::Corrupt, "the sum is wrong");
+    if (!only_zeros) {
+        s.bytes.resize(length);
+        std::vector<u64> sums(length / kPage);
+        makePageSums(block, 0, reinterpret_cast<const u8*>(s.bytes.data()), sums);
+        if (blockSum(block, sums) != sum) return Error(Code::Corrupt, "the sum is wrong");
+    }
     s.whole = true;
     s.sum = sum;
     Receipt r{id, disk.incarnation, block, length, sum, {}};
@@ -136,6 +155,7 @@ Result<net::Message> FakeTransport::serve(BlockServiceId id, Disk& disk, const b
     }
     if (auto* r = std::get_if<blocks::Piece>(&request)) {
         CHECK(payload.size() == r->sums.size() * kPage && payload.size() <= kMaxPiece);
+        if (only_zeros) return answerOf(Done{});
         if (firstBadPage(r->id, r->offset / kPage, payload.data(), r->sums) != r->sums.size())
             return Error(Code::Corrupt, "bad page");
         auto& bytes = disk.blocks[r->id].bytes;
@@ -162,6 +182,7 @@ Result<net::Message> FakeTransport::serve(BlockServiceId id, Disk& disk, const b
         if (found == disk.blocks.end() || fault.forgets || !found->second.whole) return Error(Code::NotFound, "no such block");
         if (!readKeyHolds(keys_.readKeyKey(), r->id.content, r->key)) return Error(Code::Denied, "read key");
         CHECK(r->offset % kPage == 0 && r->length % kPage == 0 && r->length > 0 && r->length <= kMaxPiece);
+        if (only_zeros) return zerosFor(*r);
         if (r->offset + r->length > found->second.bytes.size()) return Error(Code::Invalid, "out of the block");
         blocks::ReadBlock::Reply reply;
         reply.sums.resize(r->length / kPage);

@@ -91,6 +91,8 @@ public:
     u32 together = 0;                               // so many requests to disks are answered at the same moment
     std::map<std::string, u64> asked;               // by name of the request
     std::function<void(const std::string&)> before; // a shard hears a request of that name
+    bool only_zeros = false;                        // files consist of zeros, so disks keep no bytes
+    std::function<Task<>(const blocks::Request&, u64 payload)> hardware; // takes the time that a request to a disk needs
 
 private:
     Task<> others(u32 turns);
