@@ -10,6 +10,17 @@ namespace {
 constexpr u64 kFullSpansUnderWay = 2; // besides the one that is being filled
 constexpr u64 kShortSpansInAFull = 16;
 constexpr u64 kFilledAtOnce = 1u << 20; // then other tasks run
+
+// Takes the receipts as soon as the span is done, so that its owner can let go of the bytes. An error waits for the SpanQueue.
+Task<> takeReceipts(NewSpanPtr span) {
+    if (!span || !span->writer || span->filling() || !span->writer->done()) co_return Ok{};
+    auto made = co_await span->writer->finish(); // does not wait
+    if (!made) co_return Ok{};
+    span->made = std::move(*made);
+    span->writer.reset();
+    co_return Ok{};
+}
+
 } // namespace
 
 SpanWriter::SpanWriter(Client& client, NewId id, ContentId content, const Policy& policy, u64 offset, u64 length_known)
@@ -165,11 +176,12 @@ Task<Result<NewSpanPtr>> SpanQueue::open(u64 offset, u64 length) {
         (void)co_await released;
     }
     auto writer = std::make_unique<SpanWriter>(client_, id_, content_, policy_, offset, length);
-    writer->onRelease([&budget, bytes, released = released_] {
-        budget.give(bytes);
+    open_.push_back(std::make_shared<NewSpan>(std::move(writer), bytes));
+    open_.back()->writer->onRelease([&client = client_, bytes, released = released_, span = std::weak_ptr(open_.back())] {
+        client.spanBudget.give(bytes);
+        client.services.background().spawn(takeReceipts(span.lock()));
         released->pulse();
     });
-    open_.push_back(std::make_shared<NewSpan>(std::move(writer), bytes));
     co_return open_.back();
 }
 
