@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 #include <cstdio>
 #include <cstdlib>
+#include "blocks/cache_size.h"
 #include "blocks/observed.h"
 #include "blocks/service.h"
 #include "blocks/store/disk_opener.h"
@@ -32,7 +33,7 @@ constexpr u64 kStopPatienceNs = 10 * kSecond;
 
 struct RunFlags {
     Common common;
-    std::string name, disk_class, address_file, advertise, monitor;
+    std::string name, disk_class, address_file, advertise, monitor, cache_mib;
     u64 ahead_mib = 32, scrub_days = 14, repair_mib_s = 0, spin_us = 0, unclaimed_hours = 30;
 };
 
@@ -65,8 +66,10 @@ Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service) {
     }
 }
 
-StoreOptions storeOptions(const RunFlags& flags, std::size_t disks) {
+StoreOptions storeOptions(const RunFlags& flags, std::size_t disks, u64 cache_bytes) {
+    constexpr u64 kLeastCache = 2u << 20; // for the sums of the blocks that are being read
     StoreOptions options;
+    options.cache = std::max(kLeastCache, cache_bytes / disks);
     options.ahead = flags.ahead_mib << 20;
     options.only_disk = disks == 1;
     const u64 share = descriptorLimit() / 2 / disks; // the other half is for connections
@@ -91,6 +94,8 @@ int run(RunFlags& flags) {
     auto config = Config::find(flags.common.config);
     if (!config) return fail(config.error());
     if (auto fine = net::checkRegistry(flags.common.registry, *config); !fine) return fail(fine.error());
+    const auto cache_bytes = cacheBytes(flags.cache_mib, *config, usableMemory());
+    if (!cache_bytes) return fail(cache_bytes.error()), kUsage;
     const auto key = config->clusterKey();
     if (!key) return fail(key.error());
     const auto keys = net::Keys::load(*key);
@@ -107,7 +112,7 @@ int run(RunFlags& flags) {
         std::fflush(nullptr);
         std::_Exit(status);
     };
-    DiskOpener opener(*ring, service, keys->cluster(), storeOptions(flags, dirs.size()));
+    DiskOpener opener(*ring, service, keys->cluster(), storeOptions(flags, dirs.size(), *cache_bytes));
     // `skua cluster` waits for the address file, and must be able to tell its user that the server has no disk.
     if (const auto opened = runBlocking(*ring, opener.start(dirs, flags.address_file.empty())); !opened) giveUp(opened.error());
     net::Server server(*ring, net::Credentials::server(*keys, flags.name), service);
@@ -203,6 +208,9 @@ int start(int argc, char** argv) {
         f.option("--monitor", r.monitor, net::kMonitorHelp);
         f.option("--class", r.disk_class, "Classes of the disks, for policies: [DIR=]CLASS,..., as in /data/flash0=ssd,hdd");
         f.option("--ahead-mib", r.ahead_mib, kInMib, "Space that is prepared ahead of need, MiB per disk");
+        f.option("--cache-mib", r.cache_mib,
+                 "Memory for data that was read, MiB for all disks together (default: `block_cache` of the configuration, or a "
+                 "sixteenth of the machine's memory)");
         f.option("--scrub-days", r.scrub_days, kInDays, "Read and verify all blocks once in this many days; 0: never");
         f.option("--unclaimed-hours", r.unclaimed_hours, kInHours,
                  "Blocks that no file refers to are erased after so long: a client that slept may still have use for them");

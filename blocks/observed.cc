@@ -32,6 +32,16 @@ net::Observed observed(const Service& service) {
     of("skua_disk_errors_total", "Errors that the disk reported", &DiskInfo::errors);
     each("skua_disk_busy_seconds_total", "Time in which the disk was reading, writing or syncing blocks",
          [](const DiskInfo&, const Served& d) { return static_cast<double>(d.store->io().meter().busyNs()) / 1e9; });
+    const auto ofCache = [&each](const char* name, const char* help, u64 CacheFigures::* field) {
+        each(name, help, [field](const DiskInfo&, const Served& d) { return d.store->reader().cacheFigures().*field; });
+    };
+    ofCache("skua_disk_cache_limit_bytes", "Memory that the disk's cache may use", &CacheFigures::limit_bytes);
+    ofCache("skua_disk_cache_bytes", "Memory that the disk's cache uses", &CacheFigures::bytes);
+    ofCache("skua_disk_cache_hit_bytes_total", "Bytes that were read without a disk request of their own",
+            &CacheFigures::hit_bytes);
+    ofCache("skua_disk_fetches_total", "Read requests to the disk", &CacheFigures::fetches);
+    ofCache("skua_disk_fetched_bytes_total", "Bytes of read requests to the disk, with checksums and read-ahead",
+            &CacheFigures::fetched_bytes);
     return all;
 }
 

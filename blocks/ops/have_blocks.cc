@@ -9,7 +9,7 @@ Task<Result<HaveBlocks::Reply>> Service::handle(HaveBlocks request, Call&) {
     if (request.blocks.size() > kMaxIdsPerMessage) co_return Error(Code::TooLarge, "at most 4096 blocks in a message");
     HaveBlocks::Reply reply;
     for (const BlockId& id : request.blocks) {
-        const BlockRow* entry = disk->store->catalog().find(id);
+        const auto entry = disk->store->catalog().find(id);
         reply.have.push_back(entry && !entry->bad);
     }
     co_return reply;

@@ -1,8 +1,21 @@
 // ReadBlock: Pages and their sums, as they are on the disk.
 #include "blocks/service.h"
 #include "core/data/receipt.h"
+#include "core/net/address.h"
 
 namespace skua::blocks {
+
+namespace {
+
+// Null, unless the reply can travel through shared memory (core/net/payloads.h).
+MakeBuffer sharedMemoryOf(const Service::Call& call, u32 length) {
+    if (length <= net::kCopiedPayload) return nullptr;
+    const auto from = net::parseAddress(call.peer.address);
+    if (!from || !from->loopback()) return nullptr;
+    return [&call](std::size_t size) { return call.reply->buffer(size); };
+}
+
+} // namespace
 
 template <>
 Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call) {
@@ -11,10 +24,10 @@ Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call) {
         co_return Error(Code::Denied, "the read key is not of this content");
     const bool for_server = call.peer.role == net::Role::kServer; // repair
     if (for_server) co_await disk->background.turn();
-    const BlockReader::MakeBuffer make = [&call](std::size_t size) { return call.reply->buffer(size); };
-    auto pages = co_await disk->store->reader().read(request.id, request.offset, request.length, make);
+    const MakeBuffer shared = sharedMemoryOf(call, request.length);
+    auto pages = co_await disk->store->reader().read(request.id, request.offset, request.length, shared);
     if (for_server) disk->background.done();
-    CO_TRY(BlockReader::Read read, std::move(pages));
+    CO_TRY(Pages read, std::move(pages));
     call.out = std::move(read.data);
     ReadBlock::Reply reply;
     reply.sums = std::move(read.sums);

@@ -5,7 +5,7 @@
 #pragma once
 
 #include <set>
-#include <unordered_map>
+#include "blocks/store/block_table.h"
 #include "blocks/store/part.h"
 #include "blocks/store/slots.h"
 
@@ -15,11 +15,7 @@ inline Place placeOf(const BlockRow& row) { return {row.segment, row.slot}; } //
 
 class Catalog {
 public:
-    // Null: the block is not here. The pointer is valid until the next co_await.
-    const BlockRow* find(const BlockId& id) const {
-        const auto it = blocks_.find(id);
-        return it == blocks_.end() ? nullptr : &it->second;
-    }
+    std::optional<BlockRow> find(const BlockId& id) const { return blocks_.find(id); }
     std::size_t size() const { return blocks_.size(); }
     const std::set<BlockId>& bad() const { return bad_; }
     u64 usedBytes() const { return usedBytes_; }
@@ -27,18 +23,22 @@ public:
     u64 erased() const { return erased_; }
 
     void add(const BlockId& id, const BlockRow& row) {
-        blocks_[id] = row;
+        blocks_.put(id, row);
         usedBytes_ += row.length;
         if (row.segment == 0) smallBytes_ += smallBytesOf(row.length);
         if (row.bad) bad_.insert(id);
     }
     void mark(const BlockId& id, bool bad) {
-        blocks_.at(id).bad = bad;
+        BlockRow row = blocks_.find(id).value();
+        row.bad = bad;
+        blocks_.put(id, row);
         if (bad) bad_.insert(id);
         else bad_.erase(id);
     }
     void hide(const BlockId& id) { blocks_.erase(id); }
-    void unhide(const BlockId& id, const BlockRow& row) { blocks_.emplace(id, row); }
+    void unhide(const BlockId& id, const BlockRow& row) {
+        if (!find(id)) blocks_.put(id, row);
+    }
     void countErased(const BlockId& id, const BlockRow& row) {
         usedBytes_ -= row.length;
         if (row.segment == 0) smallBytes_ -= smallBytesOf(row.length);
@@ -47,7 +47,7 @@ public:
     }
 
 private:
-    std::unordered_map<BlockId, BlockRow, IdHash> blocks_;
+    BlockTable blocks_;
     std::set<BlockId> bad_;
     u64 usedBytes_ = 0, smallBytes_ = 0, erased_ = 0;
 };

@@ -85,8 +85,10 @@ Task<> DiskIo::relay(Begin begin, Result<int>& result, Event& done) {
     co_return Ok{};
 }
 
-Task<Result<int>> DiskIo::read(int fd, void* into, std::size_t size, u64 at) {
-    return submit(Access::kRead, hardDiskNs(1, size), [=](Ring& ring) { return ring.read(fd, into, size, at); });
+Task<Result<int>> DiskIo::readv(int fd, std::span<const iovec> into, u64 at) {
+    std::size_t size = 0;
+    for (const iovec& part : into) size += part.iov_len;
+    return submit(Access::kRead, hardDiskNs(1, size), [=](Ring& ring) { return ring.readv(fd, into, at); });
 }
 
 Task<Result<int>> DiskIo::write(int fd, const void* from, std::size_t size, u64 at) {

@@ -35,7 +35,7 @@ public:
     Result<> start();
 
     // As the calls of Ring.
-    Task<Result<int>> read(int fd, void* into, std::size_t size, u64 at);
+    Task<Result<int>> readv(int fd, std::span<const iovec> into, u64 at);
     Task<Result<int>> write(int fd, const void* from, std::size_t size, u64 at);
     Task<Result<int>> sync(int fd);
     // Runs a call that blocks, and returns its result. Unavailable: the disk is closed, and the call was not made.
@@ -49,7 +49,7 @@ public:
     void tick() { ticks_++; }
     // Of the oldest access of this kind that is under way.
     u64 waitedNs(Access access) const;
-    // Of read(), write() and sync(), compared with a hard disk.
+    // Of readv(), write() and sync(), compared with a hard disk.
     const PaceMeter& meter() const { return meter_; }
 
 private:

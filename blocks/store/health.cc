@@ -55,9 +55,12 @@ void Health::tick() {
 Task<> Health::lookAtDisk() {
     struct statvfs space{};
     bool mounted = false, reads = false;
+    // The read costs a disk that is at work two seeks, so it is done less often then.
+    const u64 now = ring_.now().value;
+    const bool spared = now < traffic_.last_use.value + kSecond && now < answered_.value + options_.silent_ns / 4;
     auto job = io_.run(Access::kRead, [&] {
         mounted = ::statvfs(dir_.c_str(), &space) == 0 && ::access((dir_ + "/FORMAT").c_str(), F_OK) == 0;
-        reads = mounted && canRead(dir_ + "/FORMAT");
+        reads = mounted && !spared && canRead(dir_ + "/FORMAT");
         return Ok{};
     });
     (void)co_await std::move(job);

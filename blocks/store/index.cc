@@ -29,7 +29,7 @@ rocksdb::ColumnFamilyOptions tableOptions(bool small) {
     rocksdb::ColumnFamilyOptions o;
     rocksdb::BlockBasedTableOptions table;
     table.block_cache = cache;
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+    if (small) table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10)); // the other table is only scanned
     o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
     o.write_buffer_size = small ? 16u << 20 : 8u << 20;
     o.compression = rocksdb::kNoCompression;
@@ -128,7 +128,8 @@ Result<> Index::commit(std::span<const IndexChange> changes) {
 Result<> Index::scan(char table, const std::string& from,
                      const std::function<Result<bool>(std::string_view, std::string_view)>& visit) {
     rocksdb::ReadOptions o;
-    o.readahead_size = 1u << 20;
+    o.readahead_size = 256u << 10; // for each file, and all disks are scanned together at a start
+    o.fill_cache = false;
     // Else RocksDB 7.8 may forget a read error between two files, and blocks with it (core/store/rocksdb_scan.h). There are none.
     o.ignore_range_deletions = true;
     const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(o, tables_[0]));

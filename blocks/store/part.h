@@ -18,6 +18,7 @@ struct StoreOptions {
     u32 max_writes = 64, max_reads = 64; // pieces on their way to and from the disk
     u32 max_waiting = 4096;              // requests that wait for one of these: then Busy
     u64 ahead = 32u << 20;               // bytes to have ready, in all classes together; 0: none
+    u64 cache = 64u << 20;               // bytes of memory for what was read (block_cache.h)
     u64 quiet_ns = kSecond;              // a disk is idle after so long without a request
     u64 compact_ns = 20 * kSecond;       // the shortest pause between two compactions of small blocks
     bool new_disk = true;                // its index is made if it is not there

@@ -14,8 +14,8 @@ Error notHere(const BlockId& id) { return {Code::NotFound, nameOf(id) + " is not
 
 } // namespace
 
-Task<Result<BlockReader::Read>> BlockReader::read(BlockId id, u32 offset, u32 length, MakeBuffer make) {
-    const BlockRow* found = catalog_.find(id);
+Task<Result<Pages>> BlockReader::readFrom(Source source, BlockId id, u32 offset, u32 length, MakeBuffer shared) {
+    const auto found = catalog_.find(id);
     if (!found) co_return notHere(id);
     const BlockRow row = *found;
     if (length == 0 || length > kMaxPiece || length % kPage != 0 || offset % kPage != 0 || offset > row.length ||
@@ -23,14 +23,12 @@ Task<Result<BlockReader::Read>> BlockReader::read(BlockId id, u32 offset, u32 le
         co_return Error(Code::Invalid, nameOf(id) + ": whole pages within the block, at most 1 MiB");
     if (traffic_.waiting >= options_.max_waiting) co_return Error(Code::Busy, dir_ + ": too many reads wait for the disk");
     space_.pin(placeOf(row)); // (segment 0 is no slot; pinning it does nothing but count)
-    traffic_.waiting++;
     traffic_.users++;
-    co_await reads_.acquire();
-    traffic_.waiting--;
-    Result<Read> out = Error(Code::Io);
+    const SlotReader::Request request{id, row, offset, length, std::move(shared)};
+    Result<Pages> out = Error(Code::Io);
     if (row.segment == 0) out = co_await readSmall(id, row, offset, length);
-    else out = co_await readSlot(id, row, offset, length, make);
-    reads_.release();
+    else if (source == Source::kDisk || row.bad || unreadable_.contains(id)) out = co_await slots_.readUncached(request);
+    else out = co_await slots_.read(request);
     traffic_.users--;
     traffic_.last_use = ring_.now();
     space_.unpin(placeOf(row));
@@ -61,63 +59,19 @@ bool BlockReader::failsForLong(const BlockId& id, const Error& error) {
     return now.value >= it->second.first.value + kSureNs;
 }
 
-Task<Result<BlockReader::Read>> BlockReader::readSlot(BlockId id, BlockRow row, u32 offset, u32 length, const MakeBuffer& make) {
-    const auto file = co_await files_.open(row.segment);
-    if (!file) co_return Error(file.code() == Code::Unavailable ? Code::Unavailable : Code::Io, file.error().detail);
-    const u64 begin = space_.offsetOf(placeOf(row));
-    std::shared_ptr<Sums> sums = sums_.find(id);
-    Read out;
-    if (length == row.length && length <= kMaxPiece / 2 && !sums) {
-        // A small block, whole: its sums follow it, so they come along.
-        out.data = Buffer::allocate(length + sumsBytes(length / kPage));
-        CO_TRY_OK(co_await files_.read(**file, out.data.span(), begin));
-        out.sums.resize(length / kPage);
-        std::memcpy(out.sums.data(), out.data.data() + length, out.sums.size() * sizeof(u64));
-        out.data.shrink(length);
-        co_return out;
-    }
-    // The whole block's sums come with the first piece, beside the data, and serve the others.
-    if (!sums) {
-        sums = std::make_shared<Sums>();
-        sums->all.resize(row.length / kPage);
-        sums_.remember(id, sums);
-        space_.pin(placeOf(row));
-        tasks_.spawn(loadSums(id, sums, row, *file));
-    }
-    out.data = make(length);
-    CO_TRY_OK(co_await files_.read(**file, out.data.span(), begin + offset));
-    auto there = sums->there.wait();
-    (void)co_await there;
-    if (sums->trouble.code != Code::Ok) {
-        if (sums_.find(id) == sums) sums_.forget(id);
-        co_return sums->trouble;
-    }
-    const auto first = sums->all.begin() + offset / kPage;
-    out.sums.assign(first, first + length / kPage);
-    co_return out;
-}
-
-Task<> BlockReader::loadSums(BlockId id, std::shared_ptr<Sums> sums, BlockRow row, SegmentFilePtr file) {
-    const Buffer page = Buffer::allocate(sumsBytes(row.length / kPage));
-    const auto done = co_await files_.read(*file, page.span(), space_.offsetOf(placeOf(row)) + row.length);
-    if (done) std::memcpy(sums->all.data(), page.data(), sums->all.size() * sizeof(u64));
-    else sums->trouble = done.error();
-    // They are kept for later reads, so one wrong look at them must not stay.
-    if (done && blockSum(id, sums->all) != row.sum) sums->trouble = Error(Code::Io, nameOf(id) + ": its sums are damaged");
-    sums->there.set();
-    space_.unpin(placeOf(row));
-    co_return Ok{};
-}
-
-Task<Result<BlockReader::Read>> BlockReader::readSmall(BlockId id, BlockRow row, u32 offset, u32 length) {
+Task<Result<Pages>> BlockReader::readSmall(BlockId id, BlockRow row, u32 offset, u32 length) {
+    traffic_.waiting++;
+    co_await smallReads_.acquire();
+    traffic_.waiting--;
     Buffer whole = Buffer::allocate(row.length);
     std::vector<u64> sums(row.length / kPage);
     auto job = io_.run(Access::kRead, [&] { return index_.blocking()->readSmall(id, whole.span(), sums); });
     const auto done = co_await std::move(job);
+    smallReads_.release();
     if (done.code() == Code::Unavailable) co_return done.error(); // it says nothing about the block
     if (done.code() == Code::NotFound) co_return notHere(id);
     if (!done) co_return Error(Code::Io, done.error().detail);
-    Read out;
+    Pages out;
     out.data = whole.slice(offset, length);
     const auto first = sums.begin() + offset / kPage;
     out.sums.assign(first, first + length / kPage);
@@ -125,12 +79,12 @@ Task<Result<BlockReader::Read>> BlockReader::readSmall(BlockId id, BlockRow row,
 }
 
 Task<Result<bool>> BlockReader::verify(BlockId id) {
-    const BlockRow* found = catalog_.find(id);
+    const auto found = catalog_.find(id);
     if (!found) co_return notHere(id);
     const BlockRow row = *found;
     bool good = false;
     for (int looks = row.bad ? 1 : 2; looks > 0 && !good; looks--) { // what seems wrong is read again
-        sums_.forget(id);
+        slots_.forget(id);
         CO_TRY(good, co_await looksWhole(id, row));
     }
     if (good) unreadable_.erase(id);
@@ -145,7 +99,7 @@ Task<Result<bool>> BlockReader::looksWhole(BlockId id, BlockRow row) {
     BlockSummer summer(id);
     for (u32 at = 0; at < row.length;) {
         const u32 n = std::min(kMaxPiece, row.length - at);
-        const auto part = co_await read(id, at, n);
+        const auto part = co_await readFrom(Source::kDisk, id, at, n, nullptr);
         if (part.code() == Code::Busy && !stopping_.isSet()) {
             co_await rest(kSecond);
             continue;
@@ -160,9 +114,11 @@ Task<Result<bool>> BlockReader::looksWhole(BlockId id, BlockRow row) {
 }
 
 Task<Result<>> BlockReader::mark(BlockId id, bool bad) {
-    const BlockRow* row = catalog_.find(id);
+    auto row = catalog_.find(id);
     if (!row || row->bad == bad) co_return Ok{};
+    row->bad = bad;
     catalog_.mark(id, bad);
+    slots_.forget(id);
     std::vector<IndexChange> changes{{blockKey(kBlockTable, id), wire::encode(*row)}};
     co_return co_await index_.commit(std::move(changes));
 }

@@ -136,6 +136,8 @@ Result<int> SegmentFiles::openBlocking(u32 segment) const {
     if (fd < 0 && errno == EROFS) fd = ::openat(folder_, name.c_str(), O_RDONLY | flags);
     const int error = errno;
     if (fd < 0) return cannotOpen(path(segment), error);
+    // A new access time would cost a read a write to the journal. Only the file's owner may turn it off.
+    (void)::fcntl(fd, F_SETFL, flags | O_NOATIME);
     return fd;
 }
 
@@ -193,12 +195,15 @@ Task<Result<SegmentFilePtr>> SegmentFiles::openToChange(u32 segment) {
 
 // --- bytes ---------------------------------------------------------------------------------------------------
 
-Task<Result<>> SegmentFiles::read(const SegmentFile& file, std::span<u8> into, u64 at) {
-    for (std::size_t done = 0; done < into.size();) {
-        const auto n = co_await io_.read(file.fd, into.data() + done, into.size() - done, at + done);
+Task<Result<>> SegmentFiles::read(const SegmentFile& file, std::vector<iovec> into, u64 at) {
+    for (std::span<iovec> left = into; !left.empty();) {
+        const auto n = co_await io_.readv(file.fd, left, at);
         if (!n) co_return Error(Code::Io, n.error().detail);
         if (*n <= 0) co_return Error(Code::Io, "a segment ended early");
-        done += static_cast<std::size_t>(*n);
+        auto done = static_cast<std::size_t>(*n);
+        at += done;
+        for (; !left.empty() && done >= left[0].iov_len; left = left.subspan(1)) done -= left[0].iov_len;
+        if (done > 0) left[0] = {static_cast<u8*>(left[0].iov_base) + done, left[0].iov_len - done};
     }
     co_return Ok{};
 }

@@ -42,7 +42,7 @@ public:
     Task<Result<SegmentFilePtr>> open(u32 segment);
     Task<Result<SegmentFilePtr>> openToChange(u32 segment); // a failure counts against the disk
     // These two transfer all bytes, or fail. The bytes and `at` are aligned to pages.
-    Task<Result<>> read(const SegmentFile& file, std::span<u8> into, u64 at);
+    Task<Result<>> read(const SegmentFile& file, std::vector<iovec> into, u64 at);
     Task<Result<>> write(const SegmentFile& file, std::span<const u8> bytes, u64 at);
     Task<Result<>> sync(SegmentFilePtr file);
 

@@ -7,6 +7,22 @@
 
 namespace skua::blocks {
 
+namespace {
+
+u16 pagesOf(u32 bytes) {
+    CHECK(bytes % kPage == 0 && bytes / kPage <= UINT16_MAX);
+    return static_cast<u16>(bytes / kPage);
+}
+
+// A start changes a segment for each of its blocks, so the set is touched only if it must change.
+void setMember(std::set<u32>& segments, u32 segment, bool& is_member, bool wanted) {
+    if (std::exchange(is_member, wanted) == wanted) return;
+    if (wanted) segments.insert(segment);
+    else segments.erase(segment);
+}
+
+} // namespace
+
 u32 classOf(u32 bytes) {
     CHECK(bytes >= 1 && bytes <= kMaxBlock);
     u32 c = 0;
@@ -28,17 +44,13 @@ void Slots::Segment::set(u32 index, Slot slot) {
     const Slot before = std::exchange(slots.at(index), slot);
     if (before.used == 0) (before.backed > 0 ? ready : fresh)--;
     if (slot.used == 0) (slot.backed > 0 ? ready : fresh)++;
-    used = used - before.used + slot.used;
+    used = used - u64{before.used} * kPage + u64{slot.used} * kPage;
 }
 
-// Takes a segment out of the sets and totals before it changes. remember() puts it back.
+// Takes a segment out of the totals before it changes. remember() puts it back.
 Slots::Segment& Slots::forget(u32 segment) {
     Segment& s = segments_.at(segment);
-    Class& c = classes_[s.size_class];
-    c.with_fresh.erase(segment);
-    c.with_ready.erase(segment);
-    c.ready -= s.ready;
-    bySpare_.erase({s.spare(), segment});
+    classes_[s.size_class].ready -= s.ready;
     occupied_ -= s.occupied;
     spare_ -= s.spare();
     return s;
@@ -49,10 +61,10 @@ void Slots::remember(u32 segment) {
     s.occupied = std::max(s.occupied, s.used); // some file systems compress, or allocate late
     s.overhead = std::min(s.overhead, s.occupied - s.used);
     Class& c = classes_[s.size_class];
-    if (s.fresh > 0 && !s.trimming) c.with_fresh.insert(segment);
-    if (s.ready > 0 && !s.trimming) c.with_ready.insert(segment);
+    setMember(c.with_fresh, segment, s.in_fresh, s.fresh > 0 && !s.trimming);
+    setMember(c.with_ready, segment, s.in_ready, s.ready > 0 && !s.trimming);
     c.ready += s.ready;
-    if (s.spare() > 0) bySpare_.emplace(s.spare(), segment);
+    if (!std::exchange(s.in_changed, true)) changed_.push_back(segment);
     occupied_ += s.occupied;
     spare_ += s.spare();
 }
@@ -62,7 +74,7 @@ void Slots::addSegment(u32 segment, u32 size_class, u64 occupied) {
     const bool without_holes = occupied >= segmentBytes_;
     Segment& s = segments_[segment];
     s.size_class = size_class;
-    s.slots.assign(slotsOf(size_class), Slot{0, without_holes ? slotBytes(size_class) : 0});
+    s.slots.assign(slotsOf(size_class), Slot{0, pagesOf(without_holes ? slotBytes(size_class) : 0)});
     (without_holes ? s.ready : s.fresh) = slotsOf(size_class);
     s.occupied = occupied;
     remember(segment);
@@ -70,7 +82,11 @@ void Slots::addSegment(u32 segment, u32 size_class, u64 occupied) {
 
 void Slots::dropSegment(u32 segment) {
     CHECK(isEmpty(segment));
-    forget(segment);
+    const Segment& s = forget(segment);
+    classes_[s.size_class].with_fresh.erase(segment);
+    classes_[s.size_class].with_ready.erase(segment);
+    bySpare_.erase({s.ranked, segment});
+    std::erase(changed_, segment);
     segments_.erase(segment);
 }
 
@@ -109,13 +125,14 @@ u32 Slots::freshBehind(Place p, u64 most) const {
 
 void Slots::setBacked(Place p, u32 bytes) {
     Segment& s = forget(p.segment);
-    s.set(p.slot, {s.slots.at(p.slot).used, std::max(backedBytes(p), bytes)});
+    s.set(p.slot, {s.slots.at(p.slot).used, std::max(s.slots.at(p.slot).backed, pagesOf(bytes))});
     remember(p.segment);
 }
 
 bool Slots::take(Place p, u32 bytes) {
     if (!exists(p) || segments_.at(p.segment).slots[p.slot].used > 0) return false;
-    forget(p.segment).set(p.slot, {bytes, backedBytes(p)});
+    Segment& s = forget(p.segment);
+    s.set(p.slot, {pagesOf(bytes), s.slots[p.slot].backed});
     remember(p.segment);
     return true;
 }
@@ -123,12 +140,19 @@ bool Slots::take(Place p, u32 bytes) {
 void Slots::shrink(Place p, u32 bytes) {
     Segment& s = forget(p.segment);
     const Slot before = s.slots.at(p.slot);
-    CHECK(before.used > 0 && bytes <= before.used);
-    s.set(p.slot, {bytes, before.backed});
+    CHECK(before.used > 0 && pagesOf(bytes) <= before.used);
+    s.set(p.slot, {pagesOf(bytes), before.backed});
     remember(p.segment);
 }
 
-std::optional<u32> Slots::segmentWithMostSpare() const {
+std::optional<u32> Slots::segmentWithMostSpare() {
+    for (const u32 segment : std::exchange(changed_, {})) {
+        Segment& s = segments_.at(segment);
+        s.in_changed = false;
+        bySpare_.erase({s.ranked, segment});
+        s.ranked = s.spare();
+        if (s.ranked > 0) bySpare_.emplace(s.ranked, segment);
+    }
     if (bySpare_.empty()) return std::nullopt;
     return bySpare_.rbegin()->second;
 }
@@ -143,7 +167,7 @@ std::vector<Slots::Range> Slots::beginTrim(u32 segment) {
         if (s.slots[i].used == 0) continue;
         const u64 begin = offsetOf({segment, i});
         if (from < begin) unused.push_back({from, begin - from});
-        from = begin + s.slots[i].used;
+        from = begin + u64{s.slots[i].used} * kPage;
     }
     if (from < segmentBytes_) unused.push_back({from, segmentBytes_ - from});
     return unused;

@@ -6,12 +6,14 @@
 //
 // What a file occupies beyond that is *spare*. Overwriting it is twice as fast as writing fresh space (docs/architecture.md),
 // so free slots that still have their space ("ready") go first. A trim returns the spare space of a segment to the file
-// system, where every class can have it. Thread-safety: none.
+// system, where every class can have it.
+//
+// The sizes of slots and of their parts are whole pages. A slot costs four bytes of memory. Thread-safety: none.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <set>
+#include <unordered_map>
 #include <vector>
 #include "core/data/rows.h"
 
@@ -54,7 +56,7 @@ public:
     // How many slots directly behind this one are free and not ready.
     u32 freshBehind(Place place, u64 most) const;
     // So many bytes at the start of the slot are known to have disk space.
-    u32 backedBytes(Place place) const { return segments_.at(place.segment).slots.at(place.slot).backed; }
+    u32 backedBytes(Place place) const { return segments_.at(place.segment).slots.at(place.slot).backed * kPage; }
     void setBacked(Place place, u32 bytes);
     // False: there is no such slot, or it is taken.
     bool take(Place place, u32 bytes);
@@ -64,7 +66,7 @@ public:
     struct Range {
         u64 offset = 0, length = 0;
     };
-    std::optional<u32> segmentWithMostSpare() const;
+    std::optional<u32> segmentWithMostSpare();
     // Returns all unused ranges of the file. findFree() skips the segment until endTrim().
     std::vector<Range> beginTrim(u32 segment);
     // Space that the file still occupies in vain no longer counts as spare, so that it is not trimmed again and again.
@@ -79,15 +81,17 @@ public:
 
 private:
     struct Slot {
-        u32 used = 0, backed = 0; // bytes; a free slot uses none
+        u16 used = 0, backed = 0; // pages; a free slot uses none
     };
     struct Segment {
         u32 size_class = 0;
         std::vector<Slot> slots;
         u32 ready = 0, fresh = 0; // free slots with and without disk space
         u64 used = 0, occupied = 0;
-        u64 overhead = 0;            // occupied and unused, but a trim does not free it
-        std::optional<u64> trimming; // what was used when the running trim began
+        u64 overhead = 0;                                            // occupied and unused, but a trim does not free it
+        std::optional<u64> trimming;                                 // what was used when the running trim began
+        u64 ranked = 0;                                              // its spare bytes as bySpare_ has them
+        bool in_ready = false, in_fresh = false, in_changed = false; // which of the lists name it
         u64 spare() const { return used == 0 ? occupied : occupied - used - overhead; }
         void set(u32 index, Slot slot);
     };
@@ -99,9 +103,10 @@ private:
     void remember(u32 segment);
 
     u64 segmentBytes_;
-    std::map<u32, Segment> segments_;
+    std::unordered_map<u32, Segment> segments_; // never iterated
     Class classes_[kClasses];
     std::set<std::pair<u64, u32>> bySpare_; // segments that have spare bytes
+    std::vector<u32> changed_;              // segments whose rank in bySpare_ may be outdated, each once
     u64 occupied_ = 0, spare_ = 0;
 };
 

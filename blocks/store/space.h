@@ -5,6 +5,7 @@
 // is not given out again. part.h has the owner and the thread.
 #pragma once
 
+#include <map>
 #include "blocks/store/catalog.h"
 #include "blocks/store/index_queue.h"
 #include "blocks/store/segment_files.h"

@@ -74,11 +74,11 @@ Task<Result<>> Store::erase(std::vector<BlockId> ids) {
         for (std::size_t i = from; i < std::min(ids.size(), from + kEraseTogether); i++) {
             const BlockId id = ids[i];
             writer_.drop(id);
-            const BlockRow* row = catalog_.find(id);
+            const auto row = catalog_.find(id);
             if (!row) continue;
             going.emplace_back(id, *row);
             catalog_.hide(id);
-            sums_.forget(id);
+            reader_.forget(id);
             changes.push_back({blockKey(kBlockTable, id), std::nullopt, false});
             changes.push_back({blockKey(kUnsettledTable, id), std::nullopt, false});
             if (going.back().second.segment == 0) changes.push_back({smallKey(id), std::nullopt, true});

@@ -3,9 +3,8 @@
 //
 //   health.h          whether the disk responds and may be written     space.h       free space, slots, a full disk
 //   index_queue.h     the index and its group commit                   unsettled.h   blocks that no shard has confirmed
-//   segment_files.h   the files that hold the slots                    reader.h      reading and verifying
+//   segment_files.h   the files that hold the slots                    reader.h      reading, the cache, verifying
 //   catalog.h         the published blocks, in memory                  writer.h      writing and publishing
-//   sums_cache.h      page sums of recent blocks
 //
 // Everything runs on the ring's thread (part.h). A start reads the index and no block.
 //
@@ -50,11 +49,10 @@ private:
     IndexQueue index_{context_, health_};
     SegmentFiles files_{context_, health_};
     Catalog catalog_;
-    SumsCache sums_;
     Space space_{context_, health_, index_, files_, catalog_};
     Unsettled unsettled_{context_, index_, catalog_};
-    BlockReader reader_{context_, health_, index_, files_, catalog_, space_, sums_};
-    BlockWriter writer_{context_, health_, index_, files_, catalog_, space_, sums_, unsettled_};
+    BlockReader reader_{context_, health_, index_, files_, catalog_, space_};
+    BlockWriter writer_{context_, health_, index_, files_, catalog_, space_, unsettled_};
 };
 
 } // namespace skua::blocks

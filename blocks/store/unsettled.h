@@ -4,6 +4,7 @@
 // IndexQueue::commit(). part.h has the owner and the thread.
 #pragma once
 
+#include <unordered_map>
 #include "blocks/store/catalog.h"
 #include "blocks/store/index_queue.h"
 

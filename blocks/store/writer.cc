@@ -119,7 +119,7 @@ Task<> BlockWriter::writeTo(WritingPtr w, Buffer data, u32 offset) {
 Task<Result<Stored>> BlockWriter::finish(BlockId id, u32 length, u64 sum) {
     WritingPtr w;
     for (;;) {
-        if (const BlockRow* there = catalog_.find(id)) {
+        if (const auto there = catalog_.find(id)) {
             if (there->length == length && there->sum == sum) co_return Stored{length, sum};
             co_return Error(Code::Exists, nameOf(id) + " is here with other bytes");
         }
@@ -145,13 +145,7 @@ Task<Result<Stored>> BlockWriter::finish(BlockId id, u32 length, u64 sum) {
     if (done) {
         catalog_.add(id, row);
         unsettled_.add(id);
-        if (w->place) {
-            space_.shrink(place, length);
-            auto sums = std::make_shared<Sums>();
-            sums->all = w->summer.pageSums();
-            sums->there.set();
-            sums_.remember(id, std::move(sums));
-        }
+        if (w->place) space_.shrink(place, length);
         w->place.reset(); // the block's now
     } else {
         w->trouble = done.error();

@@ -12,7 +12,6 @@
 #pragma once
 
 #include "blocks/store/space.h"
-#include "blocks/store/sums_cache.h"
 #include "blocks/store/unsettled.h"
 #include "core/async/buffer.h"
 
@@ -26,14 +25,13 @@ struct Stored {
 class BlockWriter : StorePart {
 public:
     BlockWriter(Context& context, Health& health, IndexQueue& index, SegmentFiles& files, Catalog& catalog, Space& space,
-                SumsCache& sums, Unsettled& unsettled)
+                Unsettled& unsettled)
         : StorePart(context),
           health_(health),
           index_(index),
           files_(files),
           catalog_(catalog),
           space_(space),
-          sums_(sums),
           unsettled_(unsettled) {}
 
     Task<Result<bool>> open(BlockId id, u32 most, u64 owner); // true: it is here, whole
@@ -77,7 +75,6 @@ private:
     SegmentFiles& files_;
     Catalog& catalog_;
     Space& space_;
-    SumsCache& sums_;
     Unsettled& unsettled_;
     Semaphore writes_{options_.max_writes};
     std::unordered_map<BlockId, WritingPtr, IdHash> open_;

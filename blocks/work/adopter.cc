@@ -47,7 +47,7 @@ Task<> Adopter::offer(Clock& clock, net::GroupCaller& caller, Store& store, Bloc
             const auto some = std::span(blocks).subspan(from, std::min<std::size_t>(blocks.size() - from, shard::kMostOffered));
             request.blocks.clear();
             for (const BlockId& id : some)
-                if (const BlockRow* entry = store.catalog().find(id); entry && !entry->bad)
+                if (const auto entry = store.catalog().find(id); entry && !entry->bad)
                     request.blocks.push_back({id, entry->length, entry->sum});
             if (request.blocks.empty()) continue;
             Result<std::vector<BlockId>> again = Error(Code::Unavailable);

@@ -173,7 +173,7 @@ Task<Result<>> ScrubWorker::reportMissingOf(ContentId content) {
             if (span.repeats) continue;
             for (const BlockRef& block : span.blocks) {
                 if (block.service != service || block.bad) continue;
-                const BlockRow* entry = disk_.store->catalog().find(block.id);
+                const auto entry = disk_.store->catalog().find(block.id);
                 if (!entry || entry->bad) missing.push_back(block.id);
             }
         }

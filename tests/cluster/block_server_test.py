@@ -176,6 +176,24 @@ def a_second_block_server_is_refused_until_the_first_is_gone():
 
 
 @promise
+def a_file_that_is_read_again_and_again_comes_from_the_cache():
+    c, disk = bare_cluster()
+    c.env["SKUA_BLOCK_CACHE"] = "40M"
+    data = os.urandom(6 << 20)
+    with BlockServer(c, [disk]) as server:
+        def metric(name):
+            return sum(float(line.split()[-1]) for line in server.get("/metrics")[1].splitlines() if line.startswith(f"skua_disk_{name}{{"))
+        wait_for_disks(c, server, 1)
+        c.skua("put", "/popular", input=data)
+        for _ in range(5):
+            assert c.skua("cat", "/popular").stdout == data
+        wait_for(lambda: metric("read_bytes_total") >= 5 * len(data), 30, "the metrics of all reads")
+        assert metric("fetched_bytes_total") <= 2.1 * len(data)     # over loopback, the first read bypasses the cache
+        assert metric("cache_hit_bytes_total") >= 3 * len(data)
+        assert len(data) <= metric("cache_bytes") <= metric("cache_limit_bytes") == 40 << 20
+
+
+@promise
 def a_second_metadata_server_is_refused():
     c, _ = shared()
     second = run(c.binary("skua-shard"), "--config", c.env["SKUA_CONFIG"], "--name", "shard-0", "--dir", f"{c.scratch}/shard", "--listen", "127.0.0.1:0",

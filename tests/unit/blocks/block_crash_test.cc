@@ -68,7 +68,7 @@ std::string examine(const std::string& image, const std::vector<Promise>& promis
     for (u32 n = kBlocks; n < kBlocks + 4; n++) // they must not overwrite the others
         if (const auto stored = w.write(n, lengthOf(n)); !stored) return stored.error().message();
     for (u32 n = 0; n < kBlocks; n++) {
-        const bool found = w.store->catalog().find(blockId(n)) != nullptr;
+        const bool found = w.store->catalog().find(blockId(n)).has_value();
         if (found && promises[n] == Promise::kAbsent) return fmt::format("block {} is back", n);
         if (!found && promises[n] != Promise::kPresent) continue;
         if (const std::string wrong = w.check(n, lengthOf(n)); !wrong.empty()) return fmt::format("block {}: {}", n, wrong);

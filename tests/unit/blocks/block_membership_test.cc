@@ -287,8 +287,8 @@ TEST_F(MembershipTest, ErasesWhatAShardCallsGarbageAndSaysSo) {
     cluster.garbage = {blockId(1), blockId(77)};
     ASSERT_TRUE(soon([&] { return !cluster.done.empty(); }));
     EXPECT_EQ(cluster.done, (std::vector<BlockId>{blockId(1), blockId(77)}));
-    EXPECT_EQ(disk().store->catalog().find(blockId(1)), nullptr);
-    EXPECT_NE(disk().store->catalog().find(blockId(2)), nullptr);
+    EXPECT_EQ(disk().store->catalog().find(blockId(1)), std::nullopt);
+    EXPECT_NE(disk().store->catalog().find(blockId(2)), std::nullopt);
 }
 
 TEST_F(MembershipTest, KeepsABlockThatAShardListsAsGarbageWithoutOwningIt) {
@@ -298,8 +298,8 @@ TEST_F(MembershipTest, KeepsABlockThatAShardListsAsGarbageWithoutOwningIt) {
     join();
     ASSERT_TRUE(soon([&] { return !cluster.done.empty(); }));
     EXPECT_EQ(cluster.done, (std::vector<BlockId>{foreign, blockId(1)}));
-    EXPECT_NE(disk().store->catalog().find(foreign), nullptr);
-    EXPECT_EQ(disk().store->catalog().find(blockId(1)), nullptr);
+    EXPECT_NE(disk().store->catalog().find(foreign), std::nullopt);
+    EXPECT_EQ(disk().store->catalog().find(blockId(1)), std::nullopt);
 }
 
 TEST_F(MembershipTest, SweepsTheDeadKeepsTheReferencedAndAsksAgainAboutTheRest) {
@@ -307,9 +307,9 @@ TEST_F(MembershipTest, SweepsTheDeadKeepsTheReferencedAndAsksAgainAboutTheRest) 
     cluster.dead = {blockId(1)};
     cluster.referenced = {blockId(2)};
     join();
-    ASSERT_TRUE(soon([&] { return disk().store->catalog().find(blockId(1)) == nullptr; }));
-    EXPECT_NE(disk().store->catalog().find(blockId(2)), nullptr);
-    EXPECT_NE(disk().store->catalog().find(blockId(3)), nullptr);
+    ASSERT_TRUE(soon([&] { return disk().store->catalog().find(blockId(1)) == std::nullopt; }));
+    EXPECT_NE(disk().store->catalog().find(blockId(2)), std::nullopt);
+    EXPECT_NE(disk().store->catalog().find(blockId(3)), std::nullopt);
     ASSERT_TRUE(soon([&] {
         DiskInfo info;
         disk().store->fillInfo(info);
@@ -331,8 +331,8 @@ TEST_F(MembershipTest, ARegistryThatWasRestoredMakesItAskAgainAboutBlocksThatWer
     cluster.dead = {blockId(2)}; // its file was made after the backup
     cluster.incarnation = Incarnation{1000};
     cluster.forget = true;
-    ASSERT_TRUE(soon([&] { return disk().store->catalog().find(blockId(2)) == nullptr; }));
-    EXPECT_NE(disk().store->catalog().find(blockId(1)), nullptr);
+    ASSERT_TRUE(soon([&] { return disk().store->catalog().find(blockId(2)) == std::nullopt; }));
+    EXPECT_NE(disk().store->catalog().find(blockId(1)), std::nullopt);
     ASSERT_TRUE(soon([&] { return unsettled() == 0; }));
 }
 
@@ -344,9 +344,10 @@ TEST_F(MembershipTest, WhatAWriterThatIsAwayHasStoredStaysForAWhile) {
     ASSERT_TRUE(soon([&] { return cluster.asked.size() >= 6; }));
     // Its writer is back, and reads it.
     const bool early = ring->now().value < begun + 500 * kMillisecond;
-    if (early) { EXPECT_NE(disk().store->catalog().find(blockId(1)), nullptr); }
+    if (early) { EXPECT_NE(disk().store->catalog().find(blockId(1)), std::nullopt); }
     ASSERT_TRUE(soon([&] {
-        return disk().store->catalog().find(blockId(1)) == nullptr && disk().store->catalog().find(blockId(2)) == nullptr;
+        return disk().store->catalog().find(blockId(1)) == std::nullopt &&
+               disk().store->catalog().find(blockId(2)) == std::nullopt;
     }));
     EXPECT_GE(ring->now().value, begun + 600 * kMillisecond);
 }
@@ -439,10 +440,10 @@ TEST_F(MembershipTest, ADiskThatHangsDelaysNoHeartbeatAndNoErasureOfAnother) {
     for (const u32 n : {1u, 2u}) {
         cluster.garbage = {blockId(n)};
         EXPECT_TRUE(soon([&] { return cluster.garbage.empty(); })) << n;
-        EXPECT_EQ(disk().store->catalog().find(blockId(n)), nullptr) << n;
+        EXPECT_EQ(disk().store->catalog().find(blockId(n)), std::nullopt) << n;
     }
     cluster.dead = {blockId(3)};
-    EXPECT_TRUE(soon([&] { return disk().store->catalog().find(blockId(3)) == nullptr; }));
+    EXPECT_TRUE(soon([&] { return disk().store->catalog().find(blockId(3)) == std::nullopt; }));
     const u32 beats = cluster.beats;
     EXPECT_TRUE(soon([&] { return cluster.beats > beats && !hanging.store->health().present(); }));
     EXPECT_TRUE(disk().takesBlocks());
@@ -464,7 +465,7 @@ TEST_F(MembershipTest, WritesTheBlocksAgainThatASpanMisses) {
     EXPECT_EQ(r.block.id.reservation, ReservationId{70});
     EXPECT_TRUE(
         receiptHolds(keys.receiptKey(kDisk), {kDisk, r.proof.incarnation, r.block.id, 2 * kPage, r.block.sum, r.proof.mac}));
-    ASSERT_NE(disk().store->catalog().find(r.block.id), nullptr);
+    ASSERT_NE(disk().store->catalog().find(r.block.id), std::nullopt);
     EXPECT_EQ(*runBlocking(*ring, disk().store->reader().verify(r.block.id)), true);
 
     // Somebody else was faster: the block is given back.
