@@ -19,6 +19,15 @@ def uncache(path):
         os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
 
 
+@contextlib.contextmanager
+def cluster_without_cache(**shape):
+    """A cluster in which a file that is read again comes from the disks again."""
+    with Cluster(up=False, **shape) as c:
+        c.env["SKUA_BLOCK_CACHE"] = "0"
+        c.up()
+        yield c
+
+
 def processor_seconds(c, mount):
     """What each kind of process has used so far. "command" is `skua cp` or `dd`."""
     def used(pid):
@@ -67,7 +76,7 @@ def fio_rates(folder):
 def bench_large(record, raw_disk, quick):
     mib, raw, found, others, fio = 128 if quick else 1024, [], {}, {}, []
     sockets = run(*OWN_PROC, "true", check=False).returncode == 0
-    with Cluster(disks=8, shards=8) as c, passed_through(c.scratch) if can_mount() else contextlib.nullcontext() as through:
+    with cluster_without_cache(disks=8, shards=8) as c, passed_through(c.scratch) if can_mount() else contextlib.nullcontext() as through:
         source, mount = f"{c.scratch}/source", c.mount() if can_mount() else None
         direct = c.another_mount("direct_read_mib=64") if mount else None
         if mount:
@@ -118,12 +127,12 @@ def bench_large(record, raw_disk, quick):
                "the same dd reads " + ", ".join(f"{what} at {median(rates):.0f} MB/s" for what, rates in others.items()))
 
 
-def random_reads(path, mib, threads):
+def random_reads(path, mib, threads, most_seconds=2):
     """Reads per second. Each thread has its own part of the file, and no page is read twice."""
     uncache(path)
     part = f"{mib // threads}M"
     done = run("fio", "--name=pages", f"--filename={path}", "--readonly", "--rw=randread", "--bs=4k", "--ioengine=psync", "--thread", "--invalidate=0",
-               f"--numjobs={threads}", f"--size={part}", f"--offset_increment={part}", "--runtime=2", "--group_reporting", "--output-format=json")
+               f"--numjobs={threads}", f"--size={part}", f"--offset_increment={part}", f"--runtime={most_seconds}", "--group_reporting", "--output-format=json")
     return json.loads(done.stdout)["jobs"][0]["read"]["iops"]
 
 
@@ -132,7 +141,7 @@ def bench_random(record, quick):
         print("Random reads are not measured, because they need /dev/fuse and fio.")
         return
     mib = 128 if quick else 1024
-    with Cluster(disks=8, shards=8) as c, passed_through(c.scratch) as through:
+    with cluster_without_cache(disks=8, shards=8) as c, passed_through(c.scratch) as through:
         below, mount = f"{c.scratch}/below/file", c.mount()
         write_file(below, mib)
         c.skua("cp", below, "skua:/file")
@@ -145,6 +154,16 @@ def bench_random(record, quick):
             ratio = median(ours) / median(theirs)
             record(f"random 4 KiB reads on the mount, cold, {threads} at a time / pass-through", ratio, "x", ">= 0.5", ratio >= 0.5,
                    f"{median(ours):.0f}/s, pass-through {median(theirs):.0f}/s")
+    mib = 64
+    with Cluster(disks=8, shards=8) as c, passed_through(c.scratch) as through:
+        below, mount = f"{c.scratch}/below/file", c.mount()
+        write_file(below, mib)
+        c.skua("cp", below, "skua:/file")
+        random_reads(f"{mount}/file", mib, 1, most_seconds=60)  # every page once, for the block servers' caches
+        rounds = [[random_reads(f"{at}/file", mib, 1) for at in (mount, through)] for _ in range(1 if quick else 3)]
+        warm, passed = map(median, zip(*rounds))
+        record("random 4 KiB reads on the mount, servers warm, 1 at a time / pass-through", warm / passed, "x", ">= 0.45", warm >= 0.45 * passed,
+               f"{warm:.0f}/s, pass-through {passed:.0f}/s")
 
 
 def mixed_files(folder, count):

@@ -21,7 +21,7 @@ def median_of(measure: Callable[[int], float], rounds: int = ROUNDS) -> float:
 
 def large(raw_disk: RawDisk, quick: bool) -> Rows:
     mib = 128 if quick else 1024
-    with Cluster(disks=8, shards=8) as c:
+    with large_files.cluster_without_cache(disks=8, shards=8) as c:
         source, mount, raw = f"{c.scratch}/source", c.mount(), raw_disk(c.scratch)
         writing, reading = (f"{raw[key]:,.0f} MB/s" for key in ("write_mb_s", "read_mb_s"))
         large_files.write_file(source, mib)
@@ -40,7 +40,7 @@ def large(raw_disk: RawDisk, quick: bool) -> Rows:
 
 def small(raw_disk: RawDisk, quick: bool) -> Rows:
     mib, count, duration = (64, 100, 3) if quick else (1024, 2000, 10)
-    with Cluster(disks=8, shards=8, replicas=3) as c:
+    with large_files.cluster_without_cache(disks=8, shards=8, replicas=3) as c:
         c.wait_for_level()
         os.chmod(c.scratch, 0o755)
         c.skua("mkdir", "/small")
