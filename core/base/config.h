@@ -5,7 +5,8 @@
 //   key = local.key                         a client's key file; relative to the file that says so
 //   cluster_key = cluster.key               servers only
 //   reservation = 1h                        how long the ids that a writer reserves stay valid
-//   disks, shards, replicas                 what a local cluster has; only `skua cluster` reads and writes them
+//   block_cache = 1G                        memory of each block server for data that was read
+//   disks, shards, replicas                 what a local cluster has; only `skua cluster` writes them
 //
 // Searched: flag, SKUA_* environment (SKUA_REGISTRY and so on, key by key), then one file: --config,
 // SKUA_CONFIG, ./skua.conf, ~/.config/skua/skua.conf, /etc/skua/skua.conf, and that of the default local
