@@ -45,7 +45,9 @@ int inspect(const std::string& dir, bool list, bool check, bool json) {
     if (used) {
         auto index = Index::open(dir, Index::For::kLooking);
         if (!index) return fail(index.error());
-        wrong = problems(**index, f.segment);
+        const auto journal = replayJournal(dir, **index);
+        if (!journal) return fail(journal.error());
+        wrong = problems(**index, f.segment, *journal ? (*journal)->images : std::vector<JournalContents::Image>());
         if (!(*index)->damage().empty()) wrong.push_back("rows of the index are lost: " + (*index)->damage());
         Index::Loader count;
         count.segment = [](u32, const SegmentRow&) -> Result<> { return Ok{}; };

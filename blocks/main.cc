@@ -207,7 +207,7 @@ int start(int argc, char** argv) {
                  "mounted");
         f.option("--monitor", r.monitor, net::kMonitorHelp);
         f.option("--class", r.disk_class, "Classes of the disks, for policies: [DIR=]CLASS,..., as in /data/flash0=ssd,hdd");
-        f.option("--ahead-mib", r.ahead_mib, kInMib, "Space that is prepared ahead of need, MiB per disk");
+        f.option("--ahead-mib", r.ahead_mib, kInMib, "Space that is reserved ahead of need, MiB per disk");
         f.option("--cache-mib", r.cache_mib,
                  "Memory for data that was read, MiB for all disks together (default: `block_cache` of the configuration, or a "
                  "sixteenth of the machine's memory)");

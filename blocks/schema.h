@@ -2,6 +2,7 @@
 //
 //   DIR/FORMAT            text, `key = value`: whose disk this is (disk.h); its flock is the disk's lock
 //   DIR/segments/000001   a sparse file with slots of one size class (slots.h); numbers from 1
+//   DIR/journal           from format 7: the commits since the last checkpoint (journal_format.h)
 //   DIR/index/            RocksDB, with a log, every batch synced:
 //
 //     table       key                 value
@@ -9,12 +10,15 @@
 //                 'u' BlockId         empty         its fate is still to be heard (the sweep);
 //                                     or u8         or it is unclaimed, for so many steps (Unsettled::unclaimed)
 //                 's' u32 segment     SegmentRow    without it the file is nobody's
+//                 'j'                 JournalRow    without it the journal has no records
 //     small       BlockId             data, then its page sums, of blocks up to kSmallBlock (blob files)
 //
 //   slot    | data, row.length bytes | page sums, 8 bytes each, up to whole pages | unused |
 #pragma once
 
+#include <optional>
 #include <string>
+#include <vector>
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
 #include "core/wire/key.h"
@@ -40,7 +44,37 @@ struct SegmentRow {
     FIELDS(slot_data, written)
 };
 
-inline constexpr char kBlockTable = 'b', kUnsettledTable = 'u', kSegmentTable = 's';
+inline constexpr u32 kJournalFormat = 7; // a disk with an earlier FORMAT has no journal
+
+struct JournalRow {
+    u64 first = 0; // the number of the first record that is not in the index
+    FIELDS(first)
+};
+
+struct IndexChange {
+    std::string key;
+    std::optional<std::string> value; // none: erased
+    bool small = false;               // in the table `small`
+    FIELDS(key, value, small)
+};
+
+// A copy in the journal of what was written into a slot: the data of a block, and its sums.
+struct SlotImage {
+    BlockId id;
+    u32 segment = 0;
+    u64 offset = 0; // in the segment's file
+    u32 bytes = 0;
+    FIELDS(id, segment, offset, bytes)
+};
+
+// A record of the journal begins with this. The images belong to the blocks that the changes publish.
+struct JournalHead {
+    std::vector<IndexChange> changes;
+    std::vector<SlotImage> images;
+    FIELDS(changes, images)
+};
+
+inline constexpr char kBlockTable = 'b', kUnsettledTable = 'u', kSegmentTable = 's', kJournalTable = 'j';
 
 inline std::string blockKey(char table, const BlockId& id) {
     std::string key(1, table);

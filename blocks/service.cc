@@ -39,6 +39,7 @@ Service::~Service() { CHECK(tasks_.running() == 0); }
 Result<std::unique_ptr<Served>> Service::load(Disk disk, StoreOptions options) {
     options.capacity = disk.info().capacity;
     options.segment = disk.info().segment;
+    options.format = disk.info().version;
     options.new_disk = disk.info().service == BlockServiceId{};
     const MacKey key = keys_.receiptKey(disk.info().service);
     auto served = std::make_unique<Served>(std::move(disk), key, ring_);
@@ -67,6 +68,7 @@ Task<Result<>> Service::changeFormat(Served& disk, DiskFormat format) {
     disk.changing = false;
     CO_TRY_OK(written);
     disk.disk.adopt(format);
+    if (format.version >= kJournalFormat) disk.store->index().allowJournal();
     disk.receipt_key = keys_.receiptKey(format.service);
     co_return Ok{};
 }

@@ -124,7 +124,7 @@ Result<int> lockFolder(const std::string& dir) {
 } // namespace
 
 u64 segmentBytesFor(u64 capacity) {
-    if (capacity >= 100ull << 30) return 257u << 20; // 64 slots of 4 MiB and their sums
+    if (capacity >= 32ull << 30) return 257u << 20; // 64 slots of 4 MiB and their sums
     if (capacity >= 1ull << 30) return (64u << 20) + (512u << 10);
     return 17u << 20; // one largest block and its sums
 }

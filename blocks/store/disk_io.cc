@@ -91,8 +91,24 @@ Task<Result<int>> DiskIo::readv(int fd, std::span<const iovec> into, u64 at) {
     return submit(Access::kRead, hardDiskNs(1, size), [=](Ring& ring) { return ring.readv(fd, into, at); });
 }
 
-Task<Result<int>> DiskIo::write(int fd, const void* from, std::size_t size, u64 at) {
-    return submit(Access::kWrite, hardDiskNs(1, size), [=](Ring& ring) { return ring.write(fd, from, size, at); });
+Task<Result<>> DiskIo::writeAll(int fd, std::vector<Buffer> parts, u64 at) {
+    std::vector<iovec> all;
+    all.reserve(parts.size());
+    u64 end = at;
+    for (const Buffer& part : parts) {
+        all.push_back({part.data(), part.size()});
+        end += part.size();
+    }
+    for (std::span<iovec> left(all); !left.empty();) {
+        auto write = submit(Access::kWrite, hardDiskNs(1, end - at), [=](Ring& ring) { return ring.writev(fd, left, at); });
+        CO_TRY(const int n, co_await std::move(write));
+        if (n <= 0) co_return Error(Code::NoSpace, "a short write");
+        std::size_t done = static_cast<std::size_t>(n);
+        at += done;
+        for (; !left.empty() && done >= left[0].iov_len; left = left.subspan(1)) done -= left[0].iov_len;
+        if (done > 0) left[0] = {static_cast<u8*>(left[0].iov_base) + done, left[0].iov_len - done};
+    }
+    co_return Ok{};
 }
 
 Task<Result<int>> DiskIo::sync(int fd) {

@@ -15,6 +15,7 @@
 #include <future>
 #include <list>
 #include <thread>
+#include "core/async/buffer.h"
 #include "core/async/offload.h"
 #include "core/async/ring.h"
 #include "core/async/sync.h"
@@ -36,8 +37,9 @@ public:
 
     // As the calls of Ring.
     Task<Result<int>> readv(int fd, std::span<const iovec> into, u64 at);
-    Task<Result<int>> write(int fd, const void* from, std::size_t size, u64 at);
     Task<Result<int>> sync(int fd);
+    // Writes all parts, one behind the other, or fails. There are at most 1,024.
+    Task<Result<>> writeAll(int fd, std::vector<Buffer> parts, u64 at);
     // Runs a call that blocks, and returns its result. Unavailable: the disk is closed, and the call was not made.
     Task<Result<>> run(Access access, std::function<Result<>()> call);
     // Refuses further calls of run(), waits for all that is under way, and then runs `last`.

@@ -9,8 +9,8 @@ namespace skua::blocks {
 
 namespace {
 constexpr u64 kStartPatienceNs = 3 * kSecond, kTryAgainNs = kSecond;
-const std::set<std::string> kDiskEntries = {"FORMAT",   "FORMAT.new", "LOCK",      "index",
-                                            "segments", "scrub",      "scrub.new", "lost+found"};
+const std::set<std::string> kDiskEntries = {"FORMAT", "FORMAT.new", "LOCK",       "index",   "segments",
+                                            "scrub",  "scrub.new",  "lost+found", "journal", "journal.new"};
 } // namespace
 
 Task<Result<>> DiskOpener::start(std::vector<std::string> dirs, bool waits_for_mounts) {

@@ -9,6 +9,8 @@
 
 namespace skua::blocks {
 
+inline constexpr u64 kLeastFileSystemFree = 32u << 20; // below it the index could not be written
+
 // The bytes that the file system of this folder has left, or 0 if it does not tell. It blocks.
 u64 availableIn(const std::string& dir);
 

@@ -88,7 +88,7 @@ Result<std::unique_ptr<Index>> Index::open(const std::string& dir, For use, u32 
             TRY_OK(openTables(false));
             u64 first = 0; // older logs are of no use any more, and may have gaps
             index->db_->GetIntProperty(rocksdb::DB::Properties::kMinLogNumberToKeep, &first);
-            TRY(index->damage_, findLostRows(path, first, &index->salvaged_));
+            TRY(index->damage_, findLostRows(path, first, &index->newer_));
             if (!index->damage_.empty()) return index;
             index.reset(new Index);
             o.wal_recovery_mode = rocksdb::WALRecoveryMode::kPointInTimeRecovery;
@@ -113,20 +113,52 @@ void Index::close() {
 Result<> Index::commit(std::span<const IndexChange> changes) {
     if (!damage_.empty()) return Error(Code::ReadOnly, "the index has lost rows: " + damage_);
     rocksdb::WriteBatch batch;
-    for (const IndexChange& c : changes) {
-        auto* table = tables_[c.small ? 1 : 0];
-        const auto s = c.value ? batch.Put(table, c.key, *c.value) : batch.Delete(table, c.key);
+    const auto add = [&](bool small, const std::string& key, const std::optional<std::string>& value) -> Result<> {
+        auto* table = tables_[small ? 1 : 0];
+        const auto s = value ? batch.Put(table, key, *value) : batch.Delete(table, key);
         if (!s.ok()) return errorOf("index", s);
-    }
+        return Ok{};
+    };
+    for (const bool small : {false, true})
+        for (const auto& [key, value] : newer_[small]) TRY_OK(add(small, key, value));
+    for (const IndexChange& c : changes) TRY_OK(add(c.small, c.key, c.value));
     rocksdb::WriteOptions durable;
     durable.sync = true;
     const auto s = db_->Write(durable, &batch);
     if (!s.ok()) return errorOf("index", s);
+    const std::lock_guard hold(newerLock_);
+    for (auto& rows : newer_) rows.clear();
+    stagedBytes_ = 0;
     return Ok{};
+}
+
+void Index::stage(std::vector<IndexChange> changes) {
+    const std::lock_guard hold(newerLock_);
+    for (IndexChange& c : changes) {
+        stagedBytes_ += stagedBytesOf(c);
+        newer_[c.small].insert_or_assign(std::move(c.key), std::move(c.value));
+    }
+}
+
+void Index::noteDamage(std::string where) {
+    if (damage_.empty()) damage_ = std::move(where);
+}
+
+Result<std::optional<JournalRow>> Index::journalRow() {
+    std::optional<JournalRow> row;
+    TRY_OK(scan(kJournalTable, std::string(1, kJournalTable), [&](std::string_view, std::string_view value) -> Result<bool> {
+        if (!wire::decodeRow(value, row.emplace())) return damagedRow("the journal");
+        return false;
+    }));
+    return row;
 }
 
 Result<> Index::scan(char table, const std::string& from,
                      const std::function<Result<bool>(std::string_view, std::string_view)>& visit) {
+    std::unique_lock hold(newerLock_);
+    const std::vector<std::pair<std::string, std::optional<std::string>>> newer_rows(
+        newer_[0].lower_bound(from), newer_[0].lower_bound(std::string(1, static_cast<char>(table + 1))));
+    hold.unlock();
     rocksdb::ReadOptions o;
     o.readahead_size = 256u << 10; // for each file, and all disks are scanned together at a start
     o.fill_cache = false;
@@ -134,10 +166,10 @@ Result<> Index::scan(char table, const std::string& from,
     o.ignore_range_deletions = true;
     const std::unique_ptr<rocksdb::Iterator> it(db_->NewIterator(o, tables_[0]));
     it->Seek(from);
-    for (auto newer = salvaged_[0].lower_bound(from);;) {
+    for (auto newer = newer_rows.begin();;) {
         const bool one = it->Valid() && it->key()[0] == table;
         if (!it->status().ok()) return errorOf("index", it->status());
-        if (newer != salvaged_[0].end() && newer->first[0] == table && (!one || newer->first <= it->key().ToStringView())) {
+        if (newer != newer_rows.end() && (!one || newer->first <= it->key().ToStringView())) {
             if (one && newer->first == it->key().ToStringView()) it->Next();
             const auto& [key, value] = *newer++;
             if (!value) continue;
@@ -197,10 +229,12 @@ Result<> Index::compactSmall() {
 
 Result<> Index::readSmall(const BlockId& id, std::span<u8> data, std::span<u64> sums) {
     rocksdb::PinnableSlice value;
-    if (const auto newer = salvaged_[1].find(smallKey(id)); newer != salvaged_[1].end()) {
+    std::unique_lock hold(newerLock_);
+    if (const auto newer = newer_[1].find(smallKey(id)); newer != newer_[1].end()) {
         if (!newer->second) return Error(Code::NotFound, "a small block");
         value.PinSelf(*newer->second);
     } else {
+        hold.unlock();
         const auto s = db_->Get(rocksdb::ReadOptions(), tables_[1], smallKey(id), &value);
         if (!s.ok()) return errorOf("a small block", s);
     }

@@ -1,14 +1,17 @@
 // Index: a disk's RocksDB (schema.h). Every commit is one atomic, synced batch; the store groups them.
 //
+// Rows that are durable in the journal are staged: they stay in memory, where all reads see them, until the next commit.
+//
 // An index whose log has lost rows is opened for reading only, with every row that is whole, and nothing in its folder changes:
 // what a lost row said (a block's place, or that it was erased) can be said by nobody else.
 //
-// All calls block: on an offload thread, or before the service begins. Thread-safe.
+// All calls but those for staging block: on an offload thread, or before the service begins. Thread-safe.
 #pragma once
 
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -25,11 +28,8 @@ class ColumnFamilyHandle;
 
 namespace skua::blocks {
 
-struct IndexChange {
-    std::string key;
-    std::optional<std::string> value; // none: erased
-    bool small = false;               // in the table `small`
-};
+// An upper bound for the memory of a staged row, and for its bytes in the journal.
+inline std::size_t stagedBytesOf(const IndexChange& c) { return c.key.size() + (c.value ? c.value->size() : 0) + 128; }
 
 // What a small block uses in the index's files: its data, and an upper bound for its sums, key and record header.
 constexpr u32 smallBytesOf(u32 length) { return length + 80; }
@@ -51,7 +51,13 @@ public:
     // Where rows were lost; empty: nowhere.
     const std::string& damage() const { return damage_; }
 
-    Result<> commit(std::span<const IndexChange> changes); // ReadOnly: rows were lost
+    void noteDamage(std::string where); // rows of the journal were lost; before other threads use the index
+
+    // The calls of these three do not overlap.
+    Result<> commit(std::span<const IndexChange> changes); // with the staged rows; ReadOnly: rows were lost
+    void stage(std::vector<IndexChange> changes);
+    u64 stagedBytes() const { return stagedBytes_; }
+    Result<std::optional<JournalRow>> journalRow();
 
     struct Loader {
         std::function<Result<>(u32 segment, const SegmentRow&)> segment;
@@ -77,7 +83,10 @@ private:
                   const std::function<Result<bool>(std::string_view key, std::string_view value)>& visit);
     std::atomic<bool> cancelled_ = false;
     std::string damage_;
-    LoggedRows salvaged_; // newer than those in db_; none without damage
+    // Newer than those in db_: staged, or salvaged from a damaged log. A reader looks here first, and then at db_.
+    LoggedRows newer_;
+    std::mutex newerLock_; // never held during I/O
+    u64 stagedBytes_ = 0;
     std::unique_ptr<rocksdb::DB> db_;
     std::vector<rocksdb::ColumnFamilyHandle*> tables_; // default, small
 };

@@ -17,7 +17,7 @@ struct StoreOptions {
     u32 max_open_per_owner = 256;
     u32 max_writes = 64, max_reads = 64; // pieces on their way to and from the disk
     u32 max_waiting = 4096;              // requests that wait for one of these: then Busy
-    u64 ahead = 32u << 20;               // bytes to have ready, in all classes together; 0: none
+    u64 ahead = 32u << 20;               // bytes that are reserved ahead of need, in all classes together; 0: none
     u64 cache = 64u << 20;               // bytes of memory for what was read (block_cache.h)
     u64 quiet_ns = kSecond;              // a disk is idle after so long without a request
     u64 compact_ns = 20 * kSecond;       // the shortest pause between two compactions of small blocks
@@ -27,6 +27,7 @@ struct StoreOptions {
     u64 stall_ns = 5 * kSecond;          // see Health::stalls()
     u32 open_segments = 64;              // files that stay open; more only while they are in use
     u32 open_index_files = Index::kOpenFiles;
+    u32 format = 0; // of the disk
 };
 
 // What readers and writers do with the disk. They count it here, and background work gives way to them.

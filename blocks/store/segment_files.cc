@@ -77,6 +77,20 @@ Result<> SegmentFiles::prepare() {
     return Ok{};
 }
 
+Result<> SegmentFiles::restore(u32 segment, const std::map<u64, Buffer>& by_offset) {
+    TRY(const int fd, openBlocking(segment));
+    int error = 0;
+    for (const auto& [offset, bytes] : by_offset) {
+        const Buffer aligned = Buffer::copyOf(bytes.view());
+        const ssize_t n = ::pwrite(fd, aligned.data(), aligned.size(), static_cast<off_t>(offset));
+        if (n != static_cast<ssize_t>(aligned.size())) error = n < 0 ? errno : ENOSPC;
+    }
+    if (::fdatasync(fd) < 0) error = errno;
+    ::close(fd);
+    if (error != 0) return fileError(path(segment), error);
+    return Ok{};
+}
+
 // Without the file its blocks are bad, until a start finds it again.
 Result<std::optional<u64>> SegmentFiles::load(u32 segment) {
     lastSegment_ = std::max(lastSegment_, segment);
@@ -208,20 +222,17 @@ Task<Result<>> SegmentFiles::read(const SegmentFile& file, std::vector<iovec> in
     co_return Ok{};
 }
 
-Task<Result<>> SegmentFiles::write(const SegmentFile& file, std::span<const u8> bytes, u64 at) {
-    for (std::size_t done = 0; done < bytes.size();) {
-        CO_TRY(const int n, co_await io_.write(file.fd, bytes.data() + done, bytes.size() - done, at + done));
-        if (n <= 0) co_return Error(Code::NoSpace, "a short write");
-        done += static_cast<std::size_t>(n);
-    }
-    co_return Ok{};
+Task<Result<>> SegmentFiles::write(SegmentFile& file, std::vector<Buffer> parts, u64 at) {
+    const auto done = co_await io_.writeAll(file.fd, std::move(parts), at);
+    file.written = true;
+    co_return done;
 }
 
 // Everything written to the segment before this call is durable when it returns. Callers share syncs: one
-// that began before the call does not count, the next one serves all that wait.
+// that began before the last write ended does not count, the next one serves all that wait.
 Task<Result<>> SegmentFiles::sync(SegmentFilePtr file) {
     SegmentFile& f = *file;
-    const u64 mine = f.begun + 1;
+    const u64 mine = f.begun + (f.written ? 1 : 0);
     while (f.ended < mine && !f.broken) {
         if (f.syncing) {
             auto other = f.synced.wait();
@@ -229,6 +240,7 @@ Task<Result<>> SegmentFiles::sync(SegmentFilePtr file) {
             continue;
         }
         f.syncing = true;
+        f.written = false;
         const u64 number = ++f.begun;
         const auto done = co_await io_.sync(f.fd);
         f.syncing = false;

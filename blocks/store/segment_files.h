@@ -21,6 +21,7 @@ struct SegmentFile {
     Error trouble;
     u64 used = 0; // fileUses_ at its last use
     bool syncing = false, broken = false;
+    bool written = false;     // since the last sync began
     u64 begun = 0, ended = 0; // syncs
     Event synced;
     ~SegmentFile();
@@ -32,8 +33,9 @@ public:
     SegmentFiles(Context& context, Health& health) : StorePart(context), health_(health) {}
     ~SegmentFiles();
 
-    // These three block, and are called in this order before all others.
+    // These four block, and are called in this order before all others.
     Result<> prepare();
+    Result<> restore(u32 segment, const std::map<u64, Buffer>& by_offset); // writes and syncs what the journal has kept
     Result<std::optional<u64>> load(u32 segment); // the space that its file occupies; none: the file is lost
     Result<> removeUnused(const std::map<u32, bool>& known);
 
@@ -43,7 +45,7 @@ public:
     Task<Result<SegmentFilePtr>> openToChange(u32 segment); // a failure counts against the disk
     // These two transfer all bytes, or fail. The bytes and `at` are aligned to pages.
     Task<Result<>> read(const SegmentFile& file, std::vector<iovec> into, u64 at);
-    Task<Result<>> write(const SegmentFile& file, std::span<const u8> bytes, u64 at);
+    Task<Result<>> write(SegmentFile& file, std::vector<Buffer> parts, u64 at);
     Task<Result<>> sync(SegmentFilePtr file);
 
     // Makes a durable, sparse file with a new number. Returns the number, and the space that the file occupies.

@@ -1,17 +1,15 @@
 #include "blocks/store/space.h"
 
 #include <fcntl.h>
-#include "core/async/buffer.h"
 #include "core/base/log.h"
 
 namespace skua::blocks {
 
 namespace {
 
-constexpr u64 kLeastFileSystemFree = 32u << 20; // below it the index could not be written
-constexpr u64 kAheadShare = 32;                 // at most 1/32 of the capacity is prepared ahead
-constexpr u64 kSpareShare = 16;                 // an idle disk keeps spare space up to 1/16 of what its blocks use
-constexpr u64 kErasedShare = 24;                // small blocks are compacted when the erased ones exceed 1/24 of the others
+constexpr u64 kAheadShare = 32;  // at most 1/32 of the capacity is reserved ahead
+constexpr u64 kSpareShare = 16;  // an idle disk keeps spare space up to 1/16 of what its blocks use
+constexpr u64 kErasedShare = 24; // small blocks are compacted when the erased ones exceed 1/24 of the others
 constexpr u64 kIdleCheckNs = 20 * kMillisecond;
 
 u64 minusOrZero(u64 a, u64 b) { return a - std::min(a, b); }
@@ -43,7 +41,6 @@ Result<bool> Space::loadBlock(const BlockRow& row) {
 void Space::finishLoading() { erasedSmallBytes_ = minusOrZero(index_.blocking()->smallFileBytes(), catalog_.smallBytes()); }
 
 void Space::begin() {
-    tasks_.spawn(fill());
     tasks_.spawn(returnSpareSpace());
     tasks_.spawn(compactSmallBlocks());
 }
@@ -83,7 +80,7 @@ bool Space::fitsIntoIndex(u32 length) const {
 }
 
 bool Space::busyNow() const {
-    // A writer pauses while it waits for syncs, also on other disks. Zeros written then would slow it down.
+    // A writer pauses while it waits for syncs, also on other disks.
     return traffic_.users > 0 || ring_.now().value < traffic_.last_use.value + options_.quiet_ns;
 }
 
@@ -100,16 +97,15 @@ std::optional<Place> Space::takeReadySlot(u32 length) {
 Task<Result<Place>> Space::takeSlot(u32 length) {
     traffic_.last_use = ring_.now();
     demand_[classOf(length)] += length;
-    fillWanted_.set();
     if (const auto place = takeReadySlot(length)) co_return *place;
     co_await making_.acquire();
-    auto place = co_await allocateSlot(length, true);
+    auto place = co_await allocateSlot(length);
     making_.release();
     co_return place;
 }
 
 // Takes a slot and gets disk space for it, from other slots if necessary. The caller holds making_.
-Task<Result<Place>> Space::allocateSlot(u32 length, bool for_block) {
+Task<Result<Place>> Space::allocateSlot(u32 length) {
     const u32 size_class = classOf(length), bytes = storedBytes(length);
     while (roomWith(0) < bytes) {
         const auto segment = slots_.segmentWithMostSpare();
@@ -117,19 +113,16 @@ Task<Result<Place>> Space::allocateSlot(u32 length, bool for_block) {
         CO_TRY_OK(co_await trim(*segment));
     }
     for (;;) {
-        auto place = slots_.findFree(size_class, for_block);
+        auto place = slots_.findFree(size_class, true);
         if (!place) place = slots_.findFree(size_class, false);
         // Releases up to format 4 count whole segments, so with too many of them a disk would seem full after a downgrade.
-        if (!place && slots_.apparentBytes() > options_.capacity / 2) {
-            if (!for_block) co_return Error(Code::NoSpace, "no segment is made ahead of need");
-            place = slots_.findLarger(size_class);
-        }
+        if (!place && slots_.apparentBytes() > options_.capacity / 2) place = slots_.findLarger(size_class);
         if (!place) {
             CO_TRY_OK(co_await makeSegment(size_class));
             continue;
         }
         CHECK(slots_.take(*place, bytes));
-        const u32 more_slots = for_block ? slotsToAllocateBehind(*place) : 0;
+        const u32 more_slots = slotsToAllocateBehind(*place);
         CO_TRY_OK(co_await backSlot(*place, bytes, more_slots));
         co_return *place;
     }
@@ -199,6 +192,7 @@ Task<Result<>> Space::trim(u32 segment) {
     if (health_.readOnly()) co_return readOnly();
     if (slots_.isEmpty(segment)) { // its row goes before its file
         slots_.dropSegment(segment);
+        index_.forgetSegment(segment);
         std::vector<IndexChange> changes{{segmentKey(segment), std::nullopt}};
         CO_TRY_OK(co_await index_.commit(std::move(changes)));
         co_return co_await files_.remove(segment);
@@ -225,6 +219,7 @@ Task<> Space::returnSpareSpace() {
         co_await rest(pause);
         if (stopping_.isSet()) co_return Ok{};
         trimmed = false;
+        if (!busyNow()) demand_ = {};
         // With a notice, the index may be an older copy that does not know all blocks.
         if (!health_.notice().empty() || slots_.spareBytes() <= mostSpare()) continue;
         if (traffic_.written_bytes == 0 && used_at_first > 0 && ring_.now().value < patient_until && mostSpare() > 0) continue;
@@ -248,62 +243,14 @@ Task<> Space::compactSmallBlocks() {
         if (health_.readOnly() || erased <= catalog_.smallBytes() / kErasedShare ||
             health_.fileSystemFree() < catalog_.smallBytes() + kLeastFileSystemFree / 2)
             continue;
+        const auto unstaged = co_await index_.checkpoint();
+        if (!unstaged) continue;
         auto job = io_.run(Access::kLong, [&] { return index_.blocking()->compactSmall(); });
         const auto done = co_await std::move(job);
         took = ring_.now().value - began;
         if (done) erasedSmallBytes_ -= erased;
         else if (!stopping_.isSet()) log::warn("small blocks not compacted dir={} error=\"{}\"", dir_, done.error().message());
     }
-}
-
-// --- zeros, ahead of need --------------------------------------------------------------------------------
-
-// Overwriting is twice as fast as writing fresh space. So an idle disk prepares as many slots as its last writers took.
-Task<> Space::fill() {
-    while (!stopping_.isSet()) {
-        auto wanted = fillWanted_.wait();
-        (void)co_await wanted;
-        while (busyNow() && !stopping_.isSet()) co_await rest(kIdleCheckNs);
-        fillWanted_.reset();
-        for (u32 c = 0; c < kClasses; c++) {
-            (void)co_await fillClass(c); // a failure only costs speed
-            demand_[c] = 0;
-        }
-    }
-    co_return Ok{};
-}
-
-Task<Result<>> Space::fillClass(u32 size_class) {
-    while (!stopping_.isSet() && !health_.readOnly() && slots_.readyBytes(size_class) < demand_[size_class] &&
-           slots_.spareBytes() + slotBytes(size_class) <= aheadBytes() && roomWith(0) > 2 * aheadBytes()) {
-        if (busyNow()) {
-            co_await rest(kIdleCheckNs);
-            continue;
-        }
-        co_await making_.acquire();
-        const auto place = co_await allocateSlot(classData(size_class), false);
-        making_.release();
-        CO_TRY_OK(place);
-        const auto done = co_await fillSlot(*place);
-        slots_.release(*place);
-        CO_TRY_OK(done);
-    }
-    co_return Ok{};
-}
-
-Task<Result<>> Space::fillSlot(Place place) {
-    static const Buffer zeros = [] {
-        Buffer b = BufferPool(kMaxPiece, 1).take();
-        std::memset(b.data(), 0, b.size());
-        return b;
-    }();
-    CO_TRY(const SegmentFilePtr file, co_await files_.openToChange(place.segment));
-    const u64 begin = slots_.offsetOf(place), end = begin + slotBytes(slots_.classOfSegment(place.segment));
-    for (u64 at = begin; at < end; at += zeros.size()) {
-        const auto some = zeros.span().first(std::min<u64>(end - at, zeros.size()));
-        CO_TRY_OK(co_await files_.write(*file, some, at));
-    }
-    co_return Ok{};
 }
 
 } // namespace skua::blocks

@@ -1,7 +1,7 @@
 // Space: the room on a disk. It owns the Slots, says how much is free, and is where a full disk refuses a block (takeSlot()).
 //
 // Segment files get disk space from the file system when a slot is taken, and return it when another size needs it or too much
-// is spare. In the background, Space also prepares slots ahead of need and compacts the small blocks. A slot that is being read
+// is spare. In the background, Space also compacts the small blocks. A slot that is being read
 // is not given out again. part.h has the owner and the thread.
 #pragma once
 
@@ -21,8 +21,7 @@ public:
     Result<bool> loadSegment(u32 segment, const SegmentRow& row); // false: its file is lost
     Result<bool> loadBlock(const BlockRow& row);                  // false: rows were lost, and this block has no slot
     void finishLoading();
-    void begin();                      // starts the background tasks
-    void wake() { fillWanted_.set(); } // so that they see that the store stops
+    void begin(); // starts the background tasks
 
     // What new blocks of any size can use. A block in a slot uses storedBytes() of its length.
     u64 freeBytes() const;
@@ -46,15 +45,12 @@ private:
     u64 mostSpare() const;
     u32 slotsToAllocateBehind(Place place) const;
     std::optional<Place> takeReadySlot(u32 length);
-    Task<Result<Place>> allocateSlot(u32 length, bool for_block);
+    Task<Result<Place>> allocateSlot(u32 length);
     Task<Result<>> backSlot(Place place, u32 bytes, u32 more_slots);
     Task<Result<>> makeSegment(u32 size_class);
     Task<Result<>> trim(u32 segment);
     Task<> returnSpareSpace();
     Task<> compactSmallBlocks();
-    Task<> fill(); // writes zeros ahead of need
-    Task<Result<>> fillClass(u32 size_class);
-    Task<Result<>> fillSlot(Place place);
     bool busyNow() const;
     Error readOnly() const { return {Code::ReadOnly, dir_ + " takes no new blocks"}; }
 
@@ -67,9 +63,8 @@ private:
     std::map<Place, u32> pins_;          // reads under way
     std::set<Place> dying_;              // erased, but still read
     u64 erasedSmallBytes_ = 0;           // still in the index's files
-    std::array<u64, kClasses> demand_{}; // bytes of each class that writers have taken since the last fill
-    Event fillWanted_;
-    bool punches_ = true; // the file system can punch holes, as far as is known
+    std::array<u64, kClasses> demand_{}; // bytes of each class that writers have taken since the disk was idle
+    bool punches_ = true;                // the file system can punch holes, as far as is known
 };
 
 } // namespace skua::blocks

@@ -55,9 +55,10 @@ Task<> Store::maintain() {
 
 Task<> Store::stop() {
     context_.stopping.set();
-    space_.wake();
     if (index_.blocking()) index_.blocking()->cancelCompaction();
     writer_.dropAbandoned();
+    co_await context_.tasks.all();
+    (void)co_await index_.checkpoint(); // it only saves the next start a replay
     co_return co_await context_.tasks.all();
 }
 

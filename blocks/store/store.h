@@ -2,11 +2,11 @@
 // stops them, and erases blocks, which concerns them all. Each part uses only those before it, column by column.
 //
 //   health.h          whether the disk responds and may be written     space.h       free space, slots, a full disk
-//   index_queue.h     the index and its group commit                   unsettled.h   blocks that no shard has confirmed
-//   segment_files.h   the files that hold the slots                    reader.h      reading, the cache, verifying
+//   segment_files.h   the files that hold the slots                    unsettled.h   blocks that no shard has confirmed
+//   index_queue.h     the index, its journal and group commit          reader.h      reading, the cache, verifying
 //   catalog.h         the published blocks, in memory                  writer.h      writing and publishing
 //
-// Everything runs on the ring's thread (part.h). A start reads the index and no block.
+// Everything runs on the ring's thread (part.h). A start reads the index and the journal, and no block.
 //
 // Where rows of the index or segment files are lost, all that is left is served, nothing is removed, and no new blocks are
 // taken: a slot that seems free may hold a block whose row was lost.
@@ -46,8 +46,8 @@ private:
 
     StorePart::Context context_;
     Health health_{context_};
-    IndexQueue index_{context_, health_};
     SegmentFiles files_{context_, health_};
+    IndexQueue index_{context_, health_, files_};
     Catalog catalog_;
     Space space_{context_, health_, index_, files_, catalog_};
     Unsettled unsettled_{context_, index_, catalog_};

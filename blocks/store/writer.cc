@@ -4,9 +4,19 @@ namespace skua::blocks {
 
 namespace {
 
+constexpr u64 kMostKeptBytes = 64u << 20; // of all blocks that wait for the journal; further ones are synced in their slots
+
 bool aligned(const Buffer& b) { return reinterpret_cast<std::uintptr_t>(b.data()) % kPage == 0; }
 
 Error notOpen(const BlockId& id) { return {Code::NotFound, nameOf(id) + " is not open here (any more): open it again"}; }
+
+WriteQueue::Part sumsPart(const BlockSummer& summer) {
+    const std::vector<u64> sums = summer.pageSums();
+    Buffer pages = Buffer::allocate(sumsBytes(summer.pages()));
+    std::memset(pages.data(), 0, pages.size());
+    std::memcpy(pages.data(), sums.data(), sums.size() * sizeof(u64));
+    return {summer.pages() * kPage, std::move(pages)};
+}
 
 } // namespace
 
@@ -45,16 +55,14 @@ Task<Result<bool>> BlockWriter::open(BlockId id, u32 most, u64 owner) {
             co_return place.error();
         }
         const auto file = co_await files_.openToChange(place->segment);
-        w->place = *place;
-        if (w->dropped) {
-            giveBack(*w);
-            co_return notOpen(id);
-        }
-        if (!file) {
+        if (w->dropped || !file) {
+            space_.giveBack(*place);
+            if (w->dropped) co_return notOpen(id);
             leave(w);
             co_return file.error();
         }
-        w->file = *file;
+        w->place = *place;
+        w->slot = queue_.open(*file, space_.offsetOf(*place), whole);
     }
     w->ready = true;
     co_return false;
@@ -91,28 +99,15 @@ Task<Result<>> BlockWriter::piece(BlockId id, u32 offset, Buffer data, std::vect
         std::memcpy(w->small.data() + offset, data.data(), data.size());
         co_return Ok{};
     }
-    w->under_way++;
-    traffic_.waiting++;
-    co_await writes_.acquire();
-    traffic_.waiting--;
-    tasks_.spawn(writeTo(w, std::move(data), offset)); // it releases the permit
-    co_return Ok{};
-}
-
-// Data or sums of a block, to its slot. Counted in w->under_way before.
-Task<> BlockWriter::writeTo(WritingPtr w, Buffer data, u32 offset) {
-    traffic_.last_use = ring_.now();
     if (!aligned(data)) data = Buffer::copyOf(data.view()); // from a transport that does not align: O_DIRECT needs it
-    const auto done = co_await files_.write(*w->file, data.span(), space_.offsetOf(*w->place) + offset);
-    if (!done) w->trouble = done.error();
-    if (!done && done.code() != Code::NoSpace) health_.noteTrouble("write failed", done.error());
-    traffic_.last_use = ring_.now();
-    traffic_.written_bytes += data.size();
-    writes_.release();
-    if (--w->under_way == 0) {
-        w->idle.pulse();
-        if (w->dropped) giveBack(*w);
+    std::optional<WriteQueue::Part> behind;
+    if (w->pages * kPage == w->most) behind = sumsPart(w->summer);
+    if (data.size() == w->most && index_.hasJournal() && keptBytes_ < kMostKeptBytes) {
+        w->kept = {data, behind->bytes};
+        keptBytes_ += w->most;
     }
+    WriteQueue::Part part{offset, std::move(data)};
+    co_await queue_.add(w->slot, std::move(part), std::move(behind));
     co_return Ok{};
 }
 
@@ -147,8 +142,6 @@ Task<Result<Stored>> BlockWriter::finish(BlockId id, u32 length, u64 sum) {
         unsettled_.add(id);
         if (w->place) space_.shrink(place, length);
         w->place.reset(); // the block's now
-    } else {
-        w->trouble = done.error();
     }
     leave(w);
     w->finished.set();
@@ -157,24 +150,20 @@ Task<Result<Stored>> BlockWriter::finish(BlockId id, u32 length, u64 sum) {
 }
 
 Task<Result<>> BlockWriter::makeDurable(WritingPtr w, BlockRow row) {
-    const std::vector<u64> sums = w->summer.pageSums();
     const u32 length = row.length;
     std::vector<IndexChange> changes;
+    std::optional<UnsyncedBlock> unsynced;
     if (w->place) {
-        // The sums go out beside the last pieces; then one sync for all.
-        Buffer page = Buffer::allocate(sumsBytes(length / kPage));
-        std::memset(page.data(), 0, page.size());
-        std::memcpy(page.data(), sums.data(), sums.size() * sizeof(u64));
-        w->under_way++;
-        co_await writes_.acquire();
-        tasks_.spawn(writeTo(w, std::move(page), length));
-        while (w->under_way > 0) {
-            auto idle = w->idle.wait();
-            (void)co_await idle;
+        if (length < w->most) queue_.addSums(w->slot, sumsPart(w->summer));
+        CO_TRY_OK(co_await queue_.written(w->slot));
+        if (w->kept.empty()) {
+            CO_TRY_OK(co_await queue_.sync(w->slot));
+        } else {
+            co_await queue_.gather();
+            unsynced = UnsyncedBlock{{w->id, row.segment, w->slot->begin, storedBytes(length)}, w->slot->file, w->kept};
         }
-        if (w->trouble.code != Code::Ok) co_return w->trouble;
-        CO_TRY_OK(co_await files_.sync(w->file));
     } else {
+        const std::vector<u64> sums = w->summer.pageSums();
         std::string value(w->small.view().substr(0, length));
         value.append(reinterpret_cast<const char*>(sums.data()), sums.size() * sizeof(u64));
         changes.push_back({smallKey(w->id), std::move(value), true});
@@ -182,7 +171,7 @@ Task<Result<>> BlockWriter::makeDurable(WritingPtr w, BlockRow row) {
     }
     changes.push_back({blockKey(kBlockTable, w->id), wire::encode(row), false});
     changes.push_back({blockKey(kUnsettledTable, w->id), std::string(), false});
-    co_return co_await index_.commit(std::move(changes));
+    co_return co_await index_.commit(std::move(changes), std::move(unsynced));
 }
 
 Task<Result<Stored>> BlockWriter::write(BlockId id, u64 sum, Buffer data, std::vector<u64> sums, u64 owner) {
@@ -221,13 +210,15 @@ void BlockWriter::leave(WritingPtr w) {
     if (w->dropped) return;
     w->dropped = true;
     if (const auto it = owners_.find(w->owner); it != owners_.end() && --it->second == 0) owners_.erase(it);
-    if (w->under_way == 0) giveBack(*w);
+    if (!w->kept.empty()) keptBytes_ -= w->most;
+    if (w->place) tasks_.spawn(giveBack(w));
 }
 
-void BlockWriter::giveBack(Writing& w) {
-    if (!w.place) return;
-    space_.giveBack(*w.place);
-    w.place.reset();
+Task<> BlockWriter::giveBack(WritingPtr w) {
+    queue_.drop(w->slot);
+    (void)co_await queue_.written(w->slot);
+    space_.giveBack(*w->place);
+    co_return Ok{};
 }
 
 } // namespace skua::blocks

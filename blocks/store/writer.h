@@ -6,14 +6,15 @@
 //                             v a sum that does not fit                    v the last read of it is over
 //                         nothing; the slot is free                    nothing; the slot is free
 //
-// finish() writes the page sums, syncs data and sums (one fdatasync for several blocks), then commits the
-// row to the index (one synced batch for several blocks): the row is the publication. A crash at any
-// moment leaves a whole block or a free slot. The errors are those of messages.h. part.h has the owner and the thread.
+// finish() waits until data and sums are in the slot, and then commits the row: the row is the publication. A block of one piece
+// travels in the journal with its row, so it needs no sync of its own. Any other block is synced first, and shares that sync with
+// the others in its file. A crash at any moment leaves a whole block or a free slot. The errors are those of messages.h.
+// part.h has the owner and the thread.
 #pragma once
 
 #include "blocks/store/space.h"
 #include "blocks/store/unsettled.h"
-#include "core/async/buffer.h"
+#include "blocks/store/write_queue.h"
 
 namespace skua::blocks {
 
@@ -32,7 +33,8 @@ public:
           files_(files),
           catalog_(catalog),
           space_(space),
-          unsettled_(unsettled) {}
+          unsettled_(unsettled),
+          queue_(context, health, files) {}
 
     Task<Result<bool>> open(BlockId id, u32 most, u64 owner); // true: it is here, whole
     Task<Result<>> piece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums);
@@ -50,25 +52,22 @@ private:
         const u32 most;
         const u64 owner;
         std::optional<Place> place;
-        SegmentFilePtr file; // of the place
-        bool ready = false;  // has its room
+        SlotWritePtr slot;  // of the place
+        bool ready = false; // has its room
         Buffer small;
+        std::vector<Buffer> kept; // for the journal: its only piece, and its sums
         BlockSummer summer;
         std::vector<bool> have; // pages
         u32 pages = 0;          // how many
-        u32 under_way = 0;
-        Event idle; // under_way became 0
         bool dropped = false, finishing = false;
         Event finished;
-        Error trouble;
         Monotonic heard;
     };
     using WritingPtr = std::shared_ptr<Writing>;
 
-    Task<> writeTo(WritingPtr w, Buffer data, u32 offset);
     Task<Result<>> makeDurable(WritingPtr w, BlockRow row);
     void leave(WritingPtr w); // forget it; its room is free once nothing is under way
-    void giveBack(Writing& w);
+    Task<> giveBack(WritingPtr w);
 
     Health& health_;
     IndexQueue& index_;
@@ -76,7 +75,8 @@ private:
     Catalog& catalog_;
     Space& space_;
     Unsettled& unsettled_;
-    Semaphore writes_{options_.max_writes};
+    WriteQueue queue_;
+    u64 keptBytes_ = 0;
     std::unordered_map<BlockId, WritingPtr, IdHash> open_;
     std::map<u64, u32> owners_; // open blocks of each
 };

@@ -2,6 +2,7 @@
 // without damage, have all acknowledged blocks, and have no erased or partial ones.
 //
 // SEED=n chooses other operations and losses. The order in which threads reach the disk is not part of the seed.
+// EVERY_SYNC=1 cuts the power before every sync, and not only before some.
 #include <fmt/format.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
@@ -17,7 +18,8 @@ namespace {
 
 constexpr u32 kWriters = 4, kBlocks = 160;
 constexpr u64 kTightCapacity = 19u << 20; // 3 MiB besides the reserve, so slots are reused and trimmed all the time
-constexpr u64 kSyncsPerCrash = 8;
+constexpr u64 kSyncsPerCrash = 6;
+constexpr u32 kCounted = 256u << 10; // the length of blocks whose syncs are counted
 
 enum class Promise : u8 { kAbsent, kEither, kPresent };
 using Promises = std::array<std::atomic<Promise>, kBlocks>; // in memory that the processes share
@@ -34,7 +36,9 @@ Task<> writeAndErase(Store& store, Promises& promises, u32 first, u32 end, Rando
         const Buffer data = bytesOf(n, lengthOf(n));
         const std::vector<u64> sums = sumsOf(id, data, 0, lengthOf(n));
         promises[n] = Promise::kEither;
-        const auto stored = co_await store.writer().write(id, sumOf(id, data), data, sums, 1);
+        Result<Stored> stored = Stored{};
+        if (n % 3 == 0 && lengthOf(n) > kPage) stored = co_await writeInHalves(store, n, lengthOf(n));
+        else stored = co_await store.writer().write(id, sumOf(id, data), data, sums, 1);
         CHECK(stored || stored.code() == Code::NoSpace);
         promises[n] = stored ? Promise::kPresent : Promise::kAbsent;
         if (stored) mine.push_back(n);
@@ -56,7 +60,7 @@ Task<> runWriters(World& w, Promises& promises, u32 first, u32 end, u64 seed) {
     for (u32 n = first; n < first + kWriters; n++)
         writers.spawn(writeAndErase(*w.store, promises, n, end, Random(seed * kBlocks + n)));
     co_await writers.all();
-    co_await sleepFor(*w.ring, 150 * kMillisecond); // the idle disk writes zeros and compacts
+    co_await sleepFor(*w.ring, 150 * kMillisecond); // the idle disk compacts
     co_return Ok{};
 }
 
@@ -86,14 +90,16 @@ protected:
     void TearDown() override { ::munmap(shared_, sizeof(Promises)); }
 
     // Returns how many images there are. With `blocks` half done, the store restarts.
-    std::size_t takeImages(u32 blocks) {
+    std::size_t takeImages(u32 blocks, u32 format = kFormat) {
         const char* const given = std::getenv("SEED");
         const u64 seed = given ? std::stoull(given) : 1;
+        const u64 syncs_per_crash = std::getenv("EVERY_SYNC") ? 1 : kSyncsPerCrash;
         Promises& promises = *new (shared_) Promises();
         const auto user = [&] {
             std::ofstream(point_.path + "/FORMAT").put('\n');
             for (const u32 first : {0u, blocks / 2}) {
-                World w(point_.path, kMaxPiece, kTightCapacity);
+                World w(point_.path, kMaxPiece, kTightCapacity, true, format);
+                if (rises_ && first > 0) w.store->index().allowJournal();
                 runBlocking(*w.ring, runWriters(w, promises, first, first + blocks / 2, seed));
             }
             return true;
@@ -102,7 +108,7 @@ protected:
         bool begun = false; // a disk that crashes while its index is made has not registered, and starts as a new one
         EXPECT_TRUE(fs_.serve(user, [&] {
             begun |= promises[0] != Promise::kAbsent;
-            if (!begun || random.below(kSyncsPerCrash) != 0) return;
+            if (!begun || random.below(syncs_per_crash) != 0) return;
             fs_.writeCrashImage(imagePath(promised_.size()), random);
             promised_.emplace_back(promises.begin(), promises.end());
         }));
@@ -120,6 +126,22 @@ protected:
     }
     std::string imagePath(std::size_t i) const { return fmt::format("{}/{}", images_.path, i); }
 
+    // Of a store that has written one block already.
+    u32 syncsOf(const std::function<bool(World&)>& work) {
+        std::atomic<bool>& counting = *new (shared_) std::atomic<bool>(false);
+        const auto user = [&] {
+            World w(point_.path);
+            counting = w.write(0, kCounted).has_value();
+            const bool done = counting && work(w);
+            counting = false;
+            return done;
+        };
+        u32 syncs = 0;
+        EXPECT_TRUE(fs_.serve(user, [&] { syncs += counting; }));
+        return syncs;
+    }
+
+    bool rises_ = false; // the format, after the restart
     Folder point_, images_;
     test::VolatileFs fs_{point_.path};
     void* shared_ = ::mmap(nullptr, sizeof(Promises), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
@@ -129,6 +151,40 @@ protected:
 TEST_F(PowerCut, KeepsAcknowledgedBlocksAndNoPartialOnes) {
     EXPECT_GE(takeImages(kBlocks), 20u);
     EXPECT_EXIT(examineImages(), testing::ExitedWithCode(0), "");
+}
+
+TEST_F(PowerCut, KeepsThemWithoutAJournalAndWhileItIsMade) {
+    rises_ = true;
+    EXPECT_GE(takeImages(kBlocks, kJournalFormat - 1), 20u);
+    EXPECT_EXIT(examineImages(), testing::ExitedWithCode(0), "");
+}
+
+TEST_F(PowerCut, ABlockOfOnePieceCostsOneSync) {
+    EXPECT_EQ(syncsOf([](World& w) { return w.write(1, kCounted) && w.write(2, kCounted) && w.write(3, kPage); }), 3u);
+}
+
+TEST_F(PowerCut, CommitsThatComeTogetherShareOneSync) {
+    struct Many {
+        static Task<bool> run(Store& store) {
+            TaskGroup all;
+            for (u32 n = 1; n <= 16; n++) all.spawn(one(store, n));
+            co_await all.all();
+            co_return store.catalog().size() == 17;
+        }
+        static Task<> one(Store& store, u32 n) {
+            const Buffer data = bytesOf(n, kPage);
+            const std::vector<u64> sums = sumsOf(blockId(n), data, 0, kPage);
+            (void)co_await store.writer().write(blockId(n), sumOf(blockId(n), data), data, sums, 1);
+            co_return Ok{};
+        }
+    };
+    EXPECT_EQ(syncsOf([](World& w) { return runBlocking(*w.ring, Many::run(*w.store)); }), 1u);
+}
+
+TEST_F(PowerCut, AMissingSyncOfTheJournalIsDetected) {
+    fs_.ignoreSyncsOf("journal");
+    takeImages(kBlocks / 4);
+    EXPECT_EXIT(examineImages(), testing::ExitedWithCode(1), "image");
 }
 
 TEST_F(PowerCut, AMissingSyncOfDataIsDetected) {

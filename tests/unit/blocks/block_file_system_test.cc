@@ -64,6 +64,22 @@ TEST_F(FileSystem, IfOthersFillItTheDiskIsFullButNotBroken) {
     EXPECT_TRUE(w.write(1, kMaxPiece));
 }
 
+TEST_F(FileSystem, WhileItIsFullTheJournalDoesNotGrowAndErasingGoesOn) {
+    constexpr u32 kBlocks = 300; // their erasures need more pages than the journal has
+    World w(folder.path);
+    for (u32 n = 0; n < kBlocks; n++) {
+        ASSERT_TRUE(w.write(n, kPage));
+        if (n % 20 == 0) ASSERT_TRUE(runBlocking(*w.ring, w.store->index().checkpoint()));
+    }
+    const u64 size = std::filesystem::file_size(folder.path + "/journal");
+    ASSERT_LT(size, u64{kBlocks} * kPage);
+    available = 1u << 20;
+    w.store->health().noteFileSystemFree(available);
+    for (u32 n = 0; n < kBlocks; n++) ASSERT_TRUE(runBlocking(*w.ring, w.store->erase({blockId(n)})));
+    EXPECT_EQ(std::filesystem::file_size(folder.path + "/journal"), size);
+    EXPECT_FALSE(w.store->health().readOnly());
+}
+
 TEST_F(FileSystem, WithoutHolesErasedSlotsServeBlocksOfTheSameSize) {
     can_punch = false;
     World w(folder.path);

@@ -349,10 +349,10 @@ TEST(Disk, AFolderWithOtherThingsIsNotFormattedAndAFutureFormatIsRefused) {
     std::filesystem::remove(folder.path + "/thesis.txt");
     ASSERT_TRUE(Disk::format(folder.path, kCluster, kCapacity));
     std::filesystem::remove(folder.path + "/LOCK");
-    std::ofstream(folder.path + "/FORMAT") << "kind = skua-blocks\nversion = 7\n";
+    std::ofstream(folder.path + "/FORMAT") << "kind = skua-blocks\nversion = " << kLevel + 1 << "\n";
     const auto opened = Disk::open(folder.path, kCluster);
     ASSERT_FALSE(opened);
-    EXPECT_NE(opened.error().detail.find("has format 7"), std::string::npos) << opened.error().detail;
+    EXPECT_NE(opened.error().detail.find("has format " + std::to_string(kLevel + 1)), std::string::npos) << opened.error().detail;
     EXPECT_NE(opened.error().detail.find("formats 2 to " + std::to_string(kLevel)), std::string::npos) << opened.error().detail;
     EXPECT_FALSE(std::filesystem::exists(folder.path + "/LOCK")) << "nothing in it changes";
     std::ofstream(folder.path + "/FORMAT") << "kind = skua-shard\nversion = 1\n";

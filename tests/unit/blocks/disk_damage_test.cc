@@ -11,8 +11,10 @@ namespace {
 constexpr u32 kBlocks = 60;
 u32 lengthOf(u32 n) { return n % 3 == 0 ? 4096 : n % 3 == 1 ? 20480 : 65536; }
 
-void writeBlocks(const std::string& dir) {
-    World w(dir);
+constexpr u32 kWithoutJournal = kJournalFormat - 1; // each commit is a batch in the log of the index
+
+void writeBlocks(const std::string& dir, u32 format = kFormat) {
+    World w(dir, 0, kCapacity, true, format);
     for (u32 n = 0; n < kBlocks; n++) ASSERT_TRUE(w.write(n, lengthOf(n)));
 }
 u32 readableBlocks(World& w) {
@@ -43,9 +45,9 @@ std::map<std::string, u64> filesOf(const std::string& dir) {
     return files;
 }
 
-TEST(DamagedDisk, AFlippedBitInTheIndexLogCostsAtMostOneBlock) {
+void flipBitsOfTheIndexLog(u32 format) {
     Folder folder;
-    writeBlocks(folder.path);
+    writeBlocks(folder.path, format);
     const std::string log = onlyFile(folder.path + "/index", ".log");
     const u64 size = std::filesystem::file_size(log);
     const auto before = filesOf(folder.path);
@@ -67,13 +69,17 @@ TEST(DamagedDisk, AFlippedBitInTheIndexLogCostsAtMostOneBlock) {
     EXPECT_EQ(readableBlocks(whole), kBlocks);
 }
 
+TEST(DamagedDisk, AFlippedBitInTheIndexLogCostsAtMostOneBlock) { flipBitsOfTheIndexLog(kWithoutJournal); }
+
+TEST(DamagedDisk, TheJournalStandsInForADamagedLastCheckpoint) { flipBitsOfTheIndexLog(kFormat); }
+
 // What a power cut leaves: the last batch, which nobody was promised, ends early or has pages that were never written.
 TEST(DamagedDisk, AWriteThatACrashCutOffIsNoDamage) {
     for (const bool zeros : {false, true}) {
         Folder folder;
-        writeBlocks(folder.path);
+        writeBlocks(folder.path, kWithoutJournal);
         {
-            World w(folder.path);
+            World w(folder.path, 0, kCapacity, true, kWithoutJournal);
             ASSERT_TRUE(w.write(99, 4096) && w.write(kBlocks, kSmallBlock));
         }
         const std::string log = onlyFile(folder.path + "/index", ".log");

@@ -47,13 +47,27 @@ inline u64 sumOf(const BlockId& id, const Buffer& data) {
     return blockSum(id, sumsOf(id, data, 0, static_cast<u32>(data.size())));
 }
 
+// A block of several pieces does not travel in the journal. It has 2 pages to 2 MiB.
+inline Task<Result<Stored>> writeInHalves(Store& store, u32 n, u32 length) {
+    const BlockId id = blockId(n);
+    const Buffer data = bytesOf(n, length);
+    CO_TRY_OK(co_await store.writer().open(id, length, 1));
+    const u32 half = length / kPage / 2 * kPage;
+    for (const u32 at : {0u, half}) {
+        const u32 some = at == 0 ? half : length - half;
+        CO_TRY_OK(co_await store.writer().piece(id, at, data.slice(at, some), sumsOf(id, data, at, some)));
+    }
+    co_return co_await store.writer().finish(id, length, sumOf(id, data));
+}
+
 // A store on a ring of its own; calls block.
 struct World {
-    explicit World(const std::string& dir, u64 ahead = 0, u64 capacity = kCapacity, bool must_start = true)
+    explicit World(const std::string& dir, u64 ahead = 0, u64 capacity = kCapacity, bool must_start = true, u32 format = kFormat)
         : ring(Ring::makeOrExit()) {
         StoreOptions o;
         o.capacity = capacity;
         o.segment = segmentBytesFor(capacity);
+        o.format = format;
         o.ahead = ahead;
         o.only_disk = false;
         o.open_segments = 2; // so that files are closed and opened again all the time

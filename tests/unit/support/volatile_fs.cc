@@ -162,6 +162,7 @@ void addFileOperations(fuse_operations& o) {
         fs().files[opened->fh].write(at, {bytes, size});
         return static_cast<int>(size);
     };
+    o.chmod = [](const char*, mode_t, fuse_file_info*) { return 0; };
     o.truncate = [](const char* path, off_t size, fuse_file_info*) {
         File& file = fs().files[*fs().find(path)];
         file.now.size = size;
