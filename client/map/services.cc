@@ -80,8 +80,10 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
 
 void Services::answered(BlockServiceId service) {
     Health& h = health_[service.value];
+    // It may have been doubtful, by its failures or by the registry's word. Stale candidates would then make it look full.
+    const bool trusted = h.failures == 0 && h.answered.value != 0 && clock_.now().value - h.answered.value < kTrustAnswer;
+    if (const Service* s = cluster_.service(service); !trusted && (h.failures != 0 || (s && !s->up))) candidatesEdition_ = ~0ull;
     h.answered = clock_.now();
-    if (h.failures != 0) candidatesEdition_ = ~0ull;
     h.failures = 0;
     h.refuses = h.givenUp = false;
 }

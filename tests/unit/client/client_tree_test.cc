@@ -99,6 +99,17 @@ TEST(Undelete, BringsBackTheNewestOfEachNameAlsoOfMoreThanOnePage) {
 
 // --- files that miss blocks -----------------------------------------------------------------------------------
 
+TEST(Services, DisksThatRespondAgainAreNotTakenForFull) {
+    World w;
+    for (auto& hint : w.transport.map.disks) hint.up = false; // as after a suspend
+    w.publishMap();
+    const Geometry geometry{4, 2, 256u << 10};
+    ASSERT_EQ(w.client.services.takes(geometry, kPage).code(), Code::Io);
+    for (u32 disk = 1; disk <= 8; disk++)
+        ASSERT_TRUE(w.run(w.client.services.ask(BlockServiceId{disk}, blocks::Info{}, Buffer(), kSecond)));
+    EXPECT_EQ(w.client.services.takes(geometry, kPage).code(), Code::Ok);
+}
+
 TEST(EndangeredFiles, AreCountedWhenADiskWasAwayOrIsDeadOrRemoved) {
     World w;
     const auto count = [&] { return w.run(admin::findEndangered(w.client, 0)); };
