@@ -36,7 +36,8 @@ public:
     bool hasJournal() const { return hasJournal_; }
 
     // The changes are atomic, and they and the block are durable when it returns. ReadOnly: rows were lost.
-    Task<Result<>> commit(std::vector<IndexChange> changes, std::optional<UnsyncedBlock> block = {});
+    Task<Result<>> commit(std::vector<IndexChange> changes, std::optional<UnsyncedBlock> block);
+    Task<Result<>> commit(std::vector<IndexChange> changes) { return commit(std::move(changes), std::nullopt); }
     // Moves all earlier commits out of the journal, and into the files of the index.
     Task<Result<>> checkpoint();
     // The erasure of all its blocks is durable, so no later checkpoint touches its file.

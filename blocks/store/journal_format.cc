@@ -116,15 +116,18 @@ JournalContents decodeJournal(std::string_view file, u64 first) {
     std::map<std::string, JournalContents::Image> images; // by the key of the block's row
     const auto lose = [&](std::string what) {
         if (out.damage.empty()) out.damage = std::move(what);
-        images.clear();
     };
+    std::map<std::pair<u32, u32>, std::string> owners; // the key of the last row with this segment and slot
     const auto damagedAt = [](std::size_t sector) {
         return fmt::format("is damaged in the record at byte {}", sector * kJournalSector);
     };
     std::size_t end = 0;
     bool torn = false;
     for (const auto& [number, extent] : extents) {
-        if (number != out.next) lose(fmt::format("lacks record {}, or the index is an older copy", out.next));
+        if (number != out.next) {
+            lose(fmt::format("lacks record {}, or the index is an older copy", out.next));
+            images.clear();
+        }
         out.next = number + 1;
         end = extent.begin + extent.sectors;
         auto record = recordAt(file, extent);
@@ -135,6 +138,12 @@ JournalContents decodeJournal(std::string_view file, u64 first) {
         }
         for (IndexChange& change : record->head.changes) {
             if (!change.value && !change.small) images.erase(change.key);
+            // The erasure of the slot's previous block may have been in a damaged record.
+            if (BlockRow row;
+                change.value && !change.small && change.key.starts_with(kBlockTable) && wire::decodeRow(*change.value, row)) {
+                const std::string before = std::exchange(owners[{row.segment, row.slot}], change.key);
+                if (before != change.key) images.erase(before);
+            }
             out.changes.push_back(std::move(change));
         }
         std::size_t at = 0;

@@ -27,8 +27,8 @@ struct JournalContents {
         Buffer bytes;
     };
     std::vector<IndexChange> changes; // of all whole records, oldest first
-    // What must be written into slots again. It leaves out blocks that were erased later, because their slots may have been
-    // reused. For the same reason it leaves out all images before a lost record.
+    // What must be written into slots again. It leaves out blocks that were erased later, and those whose slot a later row
+    // has. It also leaves out all images before a gap in the numbers, because any slot may have been reused there.
     std::vector<Image> images;
     u64 next = 1;       // no sector has this number or a higher one
     std::string damage; // empty: no record is lost; else the end of a sentence about the file

@@ -44,7 +44,8 @@ Task<Result<Pages>> SlotReader::readUncached(const Request& request) {
     const auto row = catalog_.find(request.id);
     if (!row || row->sum != request.row.sum) co_return Error(Code::NotFound, nameOf(request.id) + " has just been erased");
     const ReadPlan plan{.from = request.offset, .to = request.offset + request.length};
-    co_return co_await gather(request, plan, cachedSums(request));
+    auto sums = cachedSums(request);
+    co_return co_await gather(request, plan, std::move(sums));
 }
 
 CacheFigures SlotReader::figures() const {

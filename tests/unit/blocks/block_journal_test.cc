@@ -94,8 +94,28 @@ TEST(JournalDecoder, AWipedRecordIsReported) {
         file.replace(from, pass.last - from, pass.last - from, '\0');
         const JournalContents found = decodeJournal(file, kFirst);
         ASSERT_NE(found.damage, "") << seed;
-        ASSERT_EQ(found.images.size(), 1u) << "a lost record may have erased the blocks before it; seed " << seed;
+        ASSERT_FALSE(found.images.empty()) << seed;
+        if (from == 0) ASSERT_EQ(found.images.size(), 1u) << seed;
     }
+}
+
+TEST(JournalDecoder, KeepsTheImagesBeforeADamagedRecordUnlessTheirSlotsWereReused) {
+    const auto publish = [](u32 n, u32 slot) {
+        const JournalHead head{{{blockKey(kBlockTable, blockId(n)), wire::encode(BlockRow{1, slot, kPage})}},
+                               {{blockId(n), 1, u64{slot} * kPage, kPage}}};
+        return std::string(encodeRecord(kFirst + n, head, {bytesOf(n, kPage)}).view());
+    };
+    std::string damaged = publish(2, 9);
+    damaged[100] ^= 1;
+    const auto restored = [](const std::string& records) {
+        std::set<u32> blocks;
+        for (const auto& image : decodeJournal(records + std::string(kPage, '\0'), kFirst).images)
+            blocks.insert(image.where.id.n);
+        return blocks;
+    };
+    EXPECT_EQ(restored(publish(0, 0) + publish(1, 1) + damaged + publish(3, 0)), (std::set<u32>{1, 3}));
+    EXPECT_EQ(restored(publish(0, 0) + publish(1, 1) + publish(3, 2)), std::set<u32>{3})
+        << "a gap may hide any number of changes";
 }
 
 TEST(JournalDecoder, AHeadThatPromisesMoreBytesThanItsRecordHasIsDamage) {
@@ -183,6 +203,7 @@ TEST_F(JournalOfAStore, ADamagedRecordCostsItsBlockAndNothingIsRemoved) {
     crash();
     const std::string whole = contentOf(journal);
     for (const u32 at : {kLength / 2, kLength * 5 / 2, kLength * 5}) { // in the first, a middle and the last block
+        overwrite(segment, 0, std::string(kMaxPiece, '\0'));           // no slot was synced
         overwrite(journal, at, std::string(1, static_cast<char>(whole[at] ^ 1)));
         {
             World damaged(image.path);
