@@ -95,6 +95,7 @@ void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now
     if (changes_ != disks.changes()) {
         queue_.clear();
         passed_.clear();
+        overdue_.clear();
         complete_ = false;
     }
     changes_ = disks.changes();
@@ -190,6 +191,7 @@ void Repairs::endLate(const store::Reader& rows, const Disks& disks, Age now) {
     for (const Place& place : late) {
         PROBE("a repair was not done in time");
         underWay_.erase(place);
+        if (overdue_.size() < kMostQueued) overdue_.insert(place);
         Tally counted; // it is in `known_`
         if (const auto span = SpanRows::get(rows, {place.content, place.offset})) note(place.content, *span, disks, counted);
     }
@@ -221,7 +223,7 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
                 continue;
             }
             const auto index = blockFor(*span, disks, taker.service);
-            if (!index || isForAnotherClass(*span, damage, *index, disks, taker.service)) {
+            if (!index || (!overdue_.contains(place) && isForAnotherClass(*span, damage, *index, disks, taker.service))) {
                 ++at;
                 continue;
             }
@@ -229,6 +231,7 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
                       place.offset, *index, taker.service.value, damage.left, span->geometry.data,
                       whyOf(span->blocks[*index], disks));
             at = queue_.erase(at);
+            overdue_.erase(place);
             underWay_[place] = {taker.service, Age{now.value + kTaskNs}, {}};
             out.push_back({place.content, *span, *index, taker.service});
         }
@@ -266,6 +269,7 @@ void Repairs::replaced(const store::Reader& rows, const Disks& disks, const Repl
     const auto task = underWay_.find({op.content, op.offset});
     const BlockServiceId from = task == underWay_.end() ? BlockServiceId{} : task->second.from;
     if (task != underWay_.end()) underWay_.erase(task);
+    overdue_.erase({op.content, op.offset});
     const auto span = SpanRows::get(rows, {op.content, op.offset});
     if (!span) return;
     if (from.value != 0) return moved(*span, from, now);

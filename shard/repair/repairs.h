@@ -105,6 +105,7 @@ private:
 
     std::set<Queued> queue_;
     std::map<Place, Task> underWay_;
+    std::set<Place> overdue_; // queued again because a disk did not finish them: any class may take them
     std::map<std::pair<BlockServiceId, u8>, Place> passed_; // what a disk could not take is not shown to it again at once
     Tally known_, found_;                                   // by the last whole survey, and by the one that is under way
     bool complete_ = false, surveying_ = false;

@@ -133,6 +133,15 @@ TEST(Repairs, AnotherClassTakesABlockThatItsOwnCannotTake) {
     }
 }
 
+TEST(Repairs, AnotherClassTakesABlockThatItsOwnHasNotFinishedInTime) {
+    WorldWithClasses w;
+    w.set(2, kDead);
+    w.lead();
+    EXPECT_EQ(w.take(4).size(), 1);
+    w.pass(kTaskNs);
+    EXPECT_EQ(w.take(5).size(), 1);
+}
+
 TEST(Repairs, TheLastCopyDoesNotWaitForItsClass) {
     WorldWithClasses w;
     w.set(2, kDead);
