@@ -205,13 +205,14 @@ BlockServiceId soonerDisk(SpanJob& job, u32 index, const std::shared_ptr<Attempt
     if (slow->all_sent && !std::exchange(slow->pinged, true)) services.background().spawn(ping(services, slow));
     std::vector<BlockServiceId> avoid = job.avoid;
     avoid.push_back(slow->service);
+    const bool failed = services.doubtful(slow->service); // then the block is written elsewhere or left out
     const Service* disk = job.client.cluster.service(slow->service);
-    if (disk && (slow->arrived.value == 0 || now.value - slow->arrived.value < kSlowAtLeast))
+    if (disk && !failed && (slow->arrived.value == 0 || now.value - slow->arrived.value < kSlowAtLeast))
         for (const auto& [id, other] : job.client.cluster.services())
             if (other.server == disk->server) avoid.push_back(other.id);
     const auto placed = placeBlocks(job, 1, othersOf(job, index), avoid);
     if (placed.empty()) return {};
-    if (services.transfers().quiet(slow->service)) return placed[0];
+    if (failed || services.transfers().quiet(slow->service)) return placed[0];
     const Load& load = services.transfers().load(Way::kWrite);
     const u64 there = load.wait(placed[0], now, job.ticket) + load.timeFor(placed[0], job.block_length, now);
     const bool sooner = !services.doubtful(placed[0]) && 2 * there < load.wait(slow->service, now, job.ticket);
@@ -249,7 +250,7 @@ void startAttempt(SpanJob& job, u32 index, BlockServiceId disk) {
 Task<> makeAttempts(SpanJob& job, u32 index) {
     BlockJob& block = job.blocks[index];
     startAttempt(job, index, block.first);
-    for (u64 look_at = 0;;) {
+    for (u64 look_at = 0, look_again = kLookAgain;;) {
         std::vector<std::shared_ptr<Attempt>> running;
         for (const auto& a : block.attempts) {
             if (a->finished && a->error.code == Code::Ok && !block.won) block.won = a;
@@ -272,7 +273,8 @@ Task<> makeAttempts(SpanJob& job, u32 index) {
             }
             // With nowhere else to go it is waited for, unless its disk has failed and not answered since.
             if (job.client.services.doubtful(running[0]->service)) break;
-            look_at = now + kLookAgain;
+            look_at = now + look_again;
+            look_again = std::min(2 * look_again, kSecond); // each look is a whole placement
         }
         // Anything that changes the answer pulses; only the passing of time does not.
         Event::Waiter waiting(job.changed, watched ? &job.client.clock : nullptr, watched ? std::max(slow, look_at) - now : 0);

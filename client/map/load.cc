@@ -14,6 +14,9 @@ constexpr u64 kDisksAveraged = 8; // the typical speed remembers so many times m
 // costs.
 constexpr u64 kRememberedBytes = 40u << 20, kRememberedLeast = 2 * kSecond, kRememberedMost = kMinute;
 
+// No call lasts so long, so the machine was suspended meanwhile.
+constexpr u64 kSlept = kMinute;
+
 u64 costOf(u64 bytes) { return std::max(bytes, kLeastCost); }
 
 } // namespace
@@ -33,7 +36,7 @@ bool Load::Disk::measured(Monotonic now) const {
 Load::Disk& Load::advance(BlockServiceId disk, Monotonic now) {
     Disk& d = disks_[disk];
     if (!d.measured(now)) d.speed = {};
-    d.busy_ns = d.busyAt(now);
+    if (now.value - d.changed.value < kSlept) d.busy_ns = d.busyAt(now);
     d.changed = now;
     return d;
 }

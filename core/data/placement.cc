@@ -34,7 +34,7 @@ void yieldToSooner(std::span<const Candidate> all, const std::vector<Domain>& do
     constexpr u64 kLeastGain = 20 * kMillisecond;
     const auto finish = [&](std::size_t i) { return all[i].queue_ns + all[i].latency_ns; };
     if (finish(chosen) <= kLeastGain) return;
-    const u64 least_free = all[chosen].free - all[chosen].free / 8;
+    const u64 least_free = all[chosen].free - all[chosen].free / 12; // rebalancing begins at a tenth
     u64 to_beat = finish(chosen) - std::max(kLeastGain, finish(chosen) / 8);
     for (std::size_t step = 0, first = domain; step < domains.size(); step++) {
         const std::size_t d = (first + step) % domains.size();

@@ -28,6 +28,13 @@ struct Measured : testing::Test {
     u64 msFor(BlockServiceId disk) const { return (load.timeFor(disk, kMiB, now) + kMs / 2) / kMs; }
 };
 
+TEST_F(Measured, ASuspendDuringARequestMakesNoDiskSlow) {
+    serve(kFast, 8, 10 * kMs);
+    serve(kFast, 1, 8 * kHour);
+    EXPECT_LE(msFor(kFast), 10u);
+    EXPECT_LE(msFor(kOther), 10u);
+}
+
 TEST_F(Measured, SpeedIncludesNeitherOurOwnQueueNorIdleTime) {
     serve(kFast, 8, 50 * kMs);
     now.value += kSecond;
