@@ -155,7 +155,7 @@ else:
     with concurrent.futures.ThreadPoolExecutor(3) as lanes:
         for lane in [lanes.submit(run_all, map(yielding, jobs_of("sim", "fuzz", "model", "tree")), 2),
                      lanes.submit(run_all, jobs_of("unit"), cores),
-                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 6 * cores)]:
+                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 4 * cores)]:
             lane.result()
 for name in failures:
     print(f"failed: {name}")
