@@ -8,7 +8,6 @@
 #include "client/vfs/vfs.h"
 #include "fuse/cache/caches.h"
 #include "fuse/cache/directory_checks.h"
-#include "fuse/cache/path_checks.h"
 #include "fuse/cache/unlocking.h"
 #include "fuse/kernel/request.h"
 #include "fuse/options.h"
@@ -36,7 +35,6 @@ public:
     u32 askingForLocks = 0;                           // requests that are not answered yet, including those that wait
     Repeats repeats{clock}, linkRepeats{clock};
     Caches caches{*this};
-    PathChecks pathChecks{*this};
     DirectoryChecks directoryChecks{*this};
     OpenFiles openFiles;
     Unlocking unlocking{*this};

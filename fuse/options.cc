@@ -139,7 +139,7 @@ std::string optionHelp() {
            "allow it)\n"
            "  attr_timeout=S      how many seconds modes, sizes and times are cached unless a server reports a change (default: "
            "10)\n"
-           "  entry_timeout=S     the same for names (default: 10; symbolic links at most 0.1);\n"
+           "  entry_timeout=S     the same for names (default: 10; directories and links at most 0.1);\n"
            "                      open() always asks the server\n"
            "  negative_timeout=S  how many seconds it is cached that a name does not exist (default: 0)\n"
            "  durable=close       close(), mkdir() and the others return when the change is durable (the default)\n"

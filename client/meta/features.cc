@@ -37,9 +37,10 @@ Task<> Features::askLevel(u32 wanted) {
     constexpr u32 kProbed = shard::CountUncommitted::kSince;
     const registry::GetLevels ask;
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
-    if (levels) ready_ = levels->ready;
-    if (levels) level_ = std::min(levels->ready, kProbed - 1);
-    if (levels && levels->ready >= kProbed && wanted >= kProbed) {
+    if (!levels) co_return Ok{};
+    ready_ = levels->ready;
+    level_ = std::min(ready_, std::max(level_, kProbed - 1));
+    if (ready_ > level_ && wanted >= kProbed) {
         const bool reached = co_await shardsHaveLevel();
         if (reached) level_ = levels->ready;
     }

@@ -276,6 +276,7 @@ LeasedTree::Local<shard::RenameHere> LeasedTree::decide(const shard::RenameHere&
     if (moved->none() || (!op.moved.none() && *moved != op.moved)) return noSuchName(op.from_name);
     const bool same_dir = op.from_dir == op.to_dir;
     if (moved->isDirectory() && (!same_dir || !there->none())) return std::nullopt;
+    if (moved->isDirectory() && !leased(*moved)) return std::nullopt; // Another client may have its lease.
     if (!there->none()) {
         if (op.no_replace) return Error::exists(*there);
         if (*there == *moved) return shard::RenameHere::Reply{};

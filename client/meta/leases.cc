@@ -9,7 +9,6 @@ void Leases::start(Commit commit, LeaseSession::Lost lost, std::function<bool()>
     commit_ = commit;
     lost_ = std::move(lost);
     mayTake_ = std::move(may_take);
-    wishes_ = LeaseWishes(commit == Commit::kNow);
 }
 
 void Leases::close() {

@@ -34,7 +34,7 @@ void Leases::countAnswered(const std::vector<InodeId>& inodes, Code outcome) {
 
 // Afterwards the tree can usually decide about these names, if the client has or wants their directories.
 Task<Result<>> Leases::prepare(Names names) {
-    if (!names.empty() && !holdsNew(names.front().first)) wishes_.changed(names.front().first, clock_.now());
+    if (!names.empty() && !holdsNew(names.front().first)) wishes_.changed(clock_.now());
     for (const auto& one : names) { CO_TRY_OK(co_await takeIfWanted(one.first)); }
     for (const auto& one : names) { CO_TRY_OK(co_await learn(one.first, one.second)); }
     co_return Ok{};
@@ -79,7 +79,9 @@ Task<Result<>> Leases::take(InodeId dir) {
     SessionPtr session = sessionIn(shard);
     NewId id;
     if (!session) {
-        CO_TRY(id, co_await reservations_.take(shard));
+        auto taken = co_await reservations_.take(shard);
+        if (!taken) co_return unlessSilent(taken.error()); // A full shard gives no ids, but still removes names.
+        id = std::move(*taken);
     } else if (session->changes(dir, session->committed())) {
         CO_TRY_OK(co_await makeWay(session));
     }

@@ -38,8 +38,6 @@ public:
     // True if this call repeats one that was refused as stale. `target` is the new name of a link, and otherwise empty.
     virtual bool repeated(const std::string& /*target*/) { return true; }
     virtual void refusedAsStale(std::string /*target*/) {}
-    // Stale: the front end may have found the node through a directory that has lost its name. It has noted the refusal.
-    virtual Task<Result<>> checkDirectories(NodePtr) { co_return Ok{}; }
     virtual bool hasOpen(const Node&) const { return false; }
 
 private:

@@ -23,16 +23,8 @@ Task<Result<>> checkAll(Vfs& vfs, NodePtr node, std::vector<Name> names) {
     co_return all;
 }
 
-Task<Result<>> checkDirectories(Call& call, NodePtr node, std::string target) {
-    auto in_place = co_await call.checkDirectories(std::move(node));
-    if (!in_place) call.refusedAsStale(std::move(target)); // The call is repeated only once, also for the node's own names.
-    co_return in_place;
-}
-
 Task<Result<shard::Open::Reply>> openChecked(Vfs& vfs, Call& call, NodePtr node, client::Metadata::Known known) {
     if (!call.cachesNames()) co_return co_await vfs.client.metadata.open(node->id, known);
-    const std::string no_target;
-    CO_TRY_OK(co_await checkDirectories(call, node, no_target));
     Result<shard::Open::Reply> reply = stale(*node);
     if (auto names = vfs.nodes.usableNames(*node); names && names->empty()) {
         reply = co_await vfs.client.metadata.open(node->id, known);
@@ -57,9 +49,7 @@ Task<Result<shard::Open::Reply>> openChecked(Vfs& vfs, Call& call, NodePtr node,
 } // namespace
 
 Task<Result<>> checkNames(Vfs& vfs, Call& call, NodePtr node, std::string target) {
-    if (!call.cachesNames()) co_return Ok{};
-    CO_TRY_OK(co_await checkDirectories(call, node, target));
-    if (node->oursAlone()) co_return Ok{};
+    if (node->oursAlone() || !call.cachesNames()) co_return Ok{};
     Result<> named = stale(*node);
     if (auto names = vfs.nodes.usableNames(*node)) named = co_await checkAll(vfs, node, std::move(*names));
     const bool repeated = call.repeated(target);

@@ -35,7 +35,8 @@ void Vfs::startBackground() {
         client.metadata.leases().start(
             options.async_close ? client::Commit::kLater : client::Commit::kNow,
             [this](const shard::Decision& decision, const Error& why) { decisionLost(*this, decision, why); },
-            [this] { return client.metadata.features().has(Feature::kTakenLeases); });
+            // If programs wait for every commit, a lease saves too little to be worth the wait of others when this client fails.
+            [this] { return options.async_close && client.metadata.features().has(Feature::kTakenLeases); });
     tasks_.spawn(learnLevel());
     tasks_.spawn(commits.renewHolds());
     tasks_.spawn(keepSpaceKnown());

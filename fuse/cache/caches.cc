@@ -9,6 +9,9 @@
 namespace skua::fuse {
 
 namespace {
+// Of directories and symlinks. open() checks only the last name of a path (names.h), so the kernel must ask for the others often,
+// even if a watch has silently stopped.
+constexpr double kPathTimeout = 0.1;
 constexpr u64 kSizeSinksIn = 100 * kMillisecond;
 constexpr u64 kBetweenFollows = 10 * kMillisecond;
 constexpr std::size_t kMostToExpire = 1'000'000; // further names expire by themselves
@@ -35,20 +38,12 @@ double Caches::attributeTimeout(Node& node) {
     return seconds;
 }
 
-double Caches::nameTimeout(Node& node) {
+double Caches::nameTimeout(const Node& node) const {
     const MountOptions& options = mount_.options;
-    const bool watched = expireNames && mount_.client.metadata.watches().alive(node.dir.shard());
-    const double briefly = std::min(options.entry_timeout, static_cast<double>(kPathTimeout) / kSecond);
-    // No request says through which symlinks its path has led, so PathChecks cannot confirm those.
-    if (S_ISLNK(node.attributes.mode)) return briefly;
+    if (node.directory() || S_ISLNK(node.attributes.mode)) return std::min(options.entry_timeout, kPathTimeout);
     // Nodes remembers only a few names of a file with many links.
-    if (!node.directory()) return watched && node.attributes.nlink == 1 ? options.watched_entry_timeout : options.entry_timeout;
-    const double seconds = watched ? options.watched_entry_timeout : briefly;
-    KernelNode::DirectoryName& name = kernel(node).asDirectory;
-    name.trustedAt = mount_.clock.now().value;
-    name.usedUntil = seconds > briefly ? name.trustedAt + static_cast<u64>((seconds + 1) * kSecond) : 0;
-    name.expiredIn = 0;
-    return seconds;
+    const bool watched = expireNames && node.attributes.nlink == 1 && mount_.client.metadata.watches().alive(node.dir.shard());
+    return watched ? options.watched_entry_timeout : options.entry_timeout;
 }
 
 void Caches::forgetAttributes(Node& node) {
@@ -214,9 +209,7 @@ void Caches::changed(Node& node) {
 
 void Caches::changed(const Name& name, InodeId target) {
     const NodePtr known = mount_.nodes.hinted(name.dir, name.name);
-    const bool ended = known && known->id != target;
-    if (ended) kernel(known).asDirectory.trustedAt = mount_.clock.now().value; // The kernel will forget it before a check is due.
-    if (ended || mount_.options.negative_timeout > 0) expire(name);
+    if (mount_.options.negative_timeout > 0 || (known && known->id != target)) expire(name);
 }
 
 void Caches::missed(ShardId shard) {
@@ -230,7 +223,6 @@ void Caches::missed(ShardId shard) {
 void Caches::expire(const Name& name) {
     if (!expireNames || toExpire_.size() >= kMostToExpire) return;
     toExpire_.emplace(Nodes::inoOf(name.dir), name.name);
-    if (const NodePtr node = mount_.nodes.hinted(name.dir, name.name)) kernel(node).asDirectory.expiredIn = roundsBegun_ + 1;
     if (!std::exchange(telling_, true)) mount_.start(tellKernel());
 }
 

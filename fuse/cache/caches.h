@@ -1,7 +1,7 @@
 // Caches: how long the kernel and the mount trust names and attributes, and how they drop them when other clients change them.
 //
 // While the watch of a shard is alive (client/meta/watches.h), they are trusted for 10 s, otherwise for one second. open() and
-// locks do not depend on any of this: they ask the shard (names.h, path_checks.h).
+// locks do not depend on any of this: they ask the shard (names.h).
 #pragma once
 
 #include <functional>
@@ -22,7 +22,7 @@ public:
 
     // Seconds, for a reply to the kernel.
     double attributeTimeout(Node& node);
-    double nameTimeout(Node& node);
+    double nameTimeout(const Node& node) const;
     // The kernel asks for the attributes before it uses them again.
     void forgetAttributes(Node& node);
 
@@ -52,9 +52,6 @@ public:
     void changed(Node& node);
     void changed(const Name& name, InodeId target);
     void missed(ShardId shard);
-    // Tells the kernel in the background to look the name up again. hasTold() says whether such a round is over.
-    void expire(const Name& name);
-    bool hasTold(u64 round) const { return round != 0 && roundsTold_ >= round; }
 
     // Makes the kernel look these names up again. Null: this kernel cannot do that safely.
     std::function<Task<>(const KernelNames&)> expireNames;
@@ -63,6 +60,7 @@ public:
     std::function<Task<>(const Job&)> offThread;
 
 private:
+    void expire(const Name& name);
     Task<> tellKernel();
     Task<> dropOldPages(NodePtr node);
     bool follows(const Node& node) const;

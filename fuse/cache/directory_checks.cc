@@ -56,19 +56,16 @@ Task<DirectoryChecks::State> DirectoryChecks::stateOf(NodePtr dir) {
 }
 
 Task<Result<>> DirectoryChecks::before(NodePtr dir, pid_t caller, std::string name) {
-    CO_TRY(const bool again, co_await mount_.pathChecks.beforeUse(dir, caller));
     const State state = co_await stateOf(dir);
-    const bool repeated = repeats_.take(caller, name) || again;
+    const bool repeated = repeats_.take(caller, name);
     if (state == State::kInPlace || (state == State::kMoved && repeated)) co_return Ok{};
     // A repetition may never arrive, and a later request for the same name must not get ENOENT because of that.
     const std::string this_directory = "/" + std::to_string(dir->ino);
     if (state == State::kRemoved) {
-        if (repeats_.take(caller, this_directory) || again)
-            co_return Error(Code::NotFound, "the directory " + dir->name + " was removed");
+        if (repeats_.take(caller, this_directory)) co_return Error(Code::NotFound, "the directory " + dir->name + " was removed");
         repeats_.refused(caller, this_directory);
     }
     repeats_.refused(caller, std::move(name));
-    mount_.pathChecks.refusedElsewhere(caller);
     co_return Error(Code::Stale, "the name " + dir->name + " may refer to another directory by now");
 }
 

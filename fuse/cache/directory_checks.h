@@ -1,6 +1,6 @@
 // DirectoryChecks: whether the directory in which a program makes a name is still the one that its path refers to.
 //
-// The kernel uses the names of directories for a while without asking (caches.h). Meanwhile another client may have removed or
+// The kernel uses the names of directories for a moment without asking (caches.h). Meanwhile another client may have removed or
 // renamed the directory, and made a new one. Stale (ESTALE) makes the kernel look the path up again and repeat the request, once.
 // If the repeated request names the same directory, the program means that one: it is its working directory, for example.
 //

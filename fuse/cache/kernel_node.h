@@ -8,13 +8,6 @@ namespace skua::fuse {
 using vfs::Name, vfs::Node, vfs::NodePtr, vfs::Nodes;
 
 struct KernelNode : Node {
-    struct DirectoryName {                 // path_checks.h
-        u64 usedUntil = 0;                 // The kernel may use it without asking.
-        u64 trustedAt = 0;                 // The shard has last told or confirmed it, or has reported its end.
-        u64 expiredIn = 0;                 // the round in which Caches tells the kernel to forget it; 0: none
-        std::shared_ptr<Event> confirming; // null: no question is under way
-    };
-    DirectoryName asDirectory;
     u32 editors = 0;                  // open for reading and writing, so that pages may be mapped and written back
     std::shared_ptr<Event> following; // set when Caches::follow() has ended; null: it does not run
     bool followAgain = false;

@@ -30,16 +30,6 @@ bool Repeats::take(pid_t caller, const std::string& target) {
 // Before the kernel repeats link(), it looks up the new name and finds nothing, which ends other repeats.
 Repeats& KernelCall::repeatsOf(const std::string& target) { return target.empty() ? mount.repeats : mount.linkRepeats; }
 
-void KernelCall::refusedAsStale(std::string target) {
-    mount.pathChecks.refusedElsewhere(pid());
-    repeatsOf(target).refused(pid(), target);
-}
-
-Task<Result<>> KernelCall::checkDirectories(NodePtr node) {
-    CO_TRY_OK(co_await mount.pathChecks.beforeUse(std::move(node), pid()));
-    co_return Ok{};
-}
-
 bool KernelCall::hasOpen(const Node& node) const { return callers::hasDescriptor(pid(), node.ino); }
 
 } // namespace skua::fuse

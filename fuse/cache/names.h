@@ -34,8 +34,7 @@ public:
     KernelCall(Mount& mount, vfs::Caller caller) : Call(caller), mount(mount) {}
     bool cachesNames() const override { return true; }
     bool repeated(const std::string& target) override { return repeatsOf(target).take(pid(), target); }
-    void refusedAsStale(std::string target) override;
-    Task<Result<>> checkDirectories(NodePtr node) override;
+    void refusedAsStale(std::string target) override { repeatsOf(target).refused(pid(), target); }
     bool hasOpen(const Node& node) const override;
 
     Mount& mount;

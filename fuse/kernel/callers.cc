@@ -2,7 +2,6 @@
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 #include <algorithm>
 #include <csignal>
@@ -94,12 +93,6 @@ bool fatalSignalPending(pid_t pid) {
     u64 harmless = 0;
     for (const int s : {SIGCHLD, SIGCONT, SIGURG, SIGWINCH, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU}) harmless |= bit(s);
     return pending & ~(harmless | signals("\nSigBlk:\t") | signals("\nSigIgn:\t") | signals("\nSigCgt:\t"));
-}
-
-bool opens(pid_t pid) {
-    long call = -1;
-    std::ifstream file(procPath(pid, "/syscall"));
-    return file >> call && (call == SYS_openat || call == SYS_openat2);
 }
 
 bool killed(pid_t pid) {

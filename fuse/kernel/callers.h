@@ -15,7 +15,6 @@ bool ended(pid_t pid);
 bool hasDescriptor(pid_t pid, u64 ino);
 bool inGroup(pid_t pid, gid_t group); // as one of its supplementary groups
 bool fatalSignalPending(pid_t pid);   // it waits to die
-bool opens(pid_t pid);                // it waits in open(). False where we may not look.
 bool killed(pid_t pid);               // it was ended by a signal
 
 // These two wait for the process's memory map, which it may hold while it waits for the driver. Never call them on the thread

@@ -44,21 +44,16 @@ Task<Result<>> readdir(Mount& mount, Request& request, Listing* listing, u64 off
 
 Task<> closeListing(std::unique_ptr<Listing> listing) { co_return co_await listing->close(); }
 
-Task<Result<>> opendir(Mount& mount, Request& request, u64 ino, fuse_file_info fi) {
-    const NodePtr dir = mount.nodes.of(ino);
-    CO_TRY_OK(co_await request.checkDirectories(dir));
-    if (request.answered()) co_return Ok{};
-    auto* listing = new Listing(mount.vfs, dir);
-    fi.fh = reinterpret_cast<u64>(listing);
-    if (!request.open(fi)) mount.start(closeListing(std::unique_ptr<Listing>(listing)));
-    co_return Ok{};
-}
-
 Task<Result<>> fsyncdir(Mount& mount, Request&, NodePtr dir) { return mount.vfs.names.sync(std::move(dir)); }
 
 } // namespace
 
-void onOpendir(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) { serve(req, opendir, ino, *fi); }
+void onOpendir(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
+    Mount& mount = Mount::of(req);
+    auto* listing = new Listing(mount.vfs, mount.nodes.of(ino));
+    fi->fh = reinterpret_cast<u64>(listing);
+    if (!Request(mount, req).open(*fi)) mount.start(closeListing(std::unique_ptr<Listing>(listing)));
+}
 void onReaddir(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
     serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, false);
 }

@@ -7,10 +7,7 @@ namespace skua::fuse {
 namespace {
 
 Task<Result<>> lookup(Mount& mount, Request& request, u64 parent, std::string name) {
-    const NodePtr dir = mount.nodes.of(parent);
-    CO_TRY_OK(co_await mount.pathChecks.beforeLookup(dir, name, request.pid()));
-    const auto found = co_await mount.vfs.names.lookup(dir, name);
-    if (found.code() == Code::NotFound) mount.pathChecks.foundNothing(dir->id, name, request.pid());
+    const auto found = co_await mount.vfs.names.lookup(mount.nodes.of(parent), std::move(name));
     if (!found) (void)mount.repeats.take(request.pid()); // nothing is there to repeat it on
     if (found.code() == Code::NotFound && mount.options.negative_timeout > 0) {
         fuse_entry_param none{};

@@ -35,9 +35,7 @@ Task<> lookup(Mount& mount, Request request, NodePtr node, bool parent) {
         if (!node->pending() && node->changed < before) mount.vfs.attributes.heardNow(node, *found);
     }
     node->uses.lookedUp();
-    const KernelNode::DirectoryName name = kernel(node).asDirectory; // This answer says nothing about it.
     request.entry(node);
-    kernel(node).asDirectory = name;
     co_return Ok{};
 }
 

@@ -7,15 +7,11 @@ namespace skua::fuse {
 namespace {
 
 Task<Result<>> unlink(Mount& mount, Request& request, u64 parent, std::string name) {
-    const NodePtr dir = mount.nodes.of(parent);
-    CO_TRY_OK(co_await request.checkDirectories(dir));
-    co_return co_await mount.vfs.names.unlink(request, dir, std::move(name));
+    return mount.vfs.names.unlink(request, mount.nodes.of(parent), std::move(name));
 }
 
 Task<Result<>> rmdir(Mount& mount, Request& request, u64 parent, std::string name) {
-    const NodePtr dir = mount.nodes.of(parent);
-    CO_TRY_OK(co_await request.checkDirectories(dir));
-    co_return co_await mount.vfs.names.rmdir(request, dir, std::move(name));
+    return mount.vfs.names.rmdir(request, mount.nodes.of(parent), std::move(name));
 }
 
 } // namespace

@@ -9,7 +9,6 @@ namespace {
 
 Task<Result<>> renameName(Mount& mount, Request& request, vfs::Move move) {
     if (move.flags & ~static_cast<unsigned>(RENAME_NOREPLACE | RENAME_EXCHANGE | RENAME_WHITEOUT)) co_return Error(Code::Invalid);
-    CO_TRY_OK(co_await mount.pathChecks.beforeLookup(move.from_dir, move.from, request.pid()));
     CO_TRY_OK(co_await mount.directoryChecks.before(move.to_dir, request.pid(), move.to));
     CO_TRY_OK(co_await mount.vfs.closes.earlierSucceeded());
     auto done = co_await mount.vfs.names.rename(move);

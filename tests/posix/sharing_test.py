@@ -5,7 +5,7 @@ from pathlib import Path
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from groups import healthy, leader
-from harness import LONG, Cluster, Skip, driver, main, promise, run, slow, wait_for
+from harness import LONG, Cluster, driver, main, promise, run, slow, wait_for
 from twins import Twins, differences, tree
 
 LONG_CACHES = ("attr_timeout=600", "entry_timeout=600")     # only a notice can end them in time
@@ -285,49 +285,6 @@ def existing(c, *names):
                 Path(local, "old", name, str(n)).write_text(str(n))
         c.skua("cp", "-r", f"{local}/old", "skua:/top/old")
     time.sleep(2.1)
-
-
-@promise
-def ls_and_stat_of_deep_paths_need_no_requests_after_the_listing():
-    if not EXPIRES_NAMES:
-        raise Skip("this kernel cannot expire names")
-    with cluster() as c:
-        deep = "a/b/c/d/e/f"
-        existing(c, deep)
-        files = list((top(c) / "old" / deep).iterdir())
-        time.sleep(0.15)
-        with stopped(c.pid("shard-0")):
-            assert finishes(lambda: run("ls", "-l", *files), 5)
-
-
-@promise
-@slow
-def no_call_acts_through_the_old_name_of_a_directory_although_no_notice_comes():
-    calls = {"open": lambda d: (d / "f").read_text() == "new", "list": lambda d: "only-new" in os.listdir(d),
-             "look": lambda d: (d / "only-new").read_text() == "", "link": lambda d: (d / "link").read_text() == "new",
-             "unlink": lambda d: (d / "f").unlink() or not (a / "unlink/d/f").exists(),
-             "mkdir": lambda d: (d / "sub").mkdir() or (a / "mkdir/d/sub").exists(),
-             "descriptor": lambda _: Path(f"/proc/self/fd/{at}/f").read_text() == "old"}
-
-    def fill(folder, text):
-        folder.mkdir(parents=True)
-        for name, content in (("f", text), (f"../{text}", text), (f"only-{text}", "")):
-            (folder / name).write_text(content)
-        (folder / "link").symlink_to(f"../{text}")
-    with cluster(shards=1) as c:
-        a, b = top(c, "noleases"), top(c, *LONG_CACHES, "noatime")
-        for name in calls:
-            fill(a / name / "d", "old")
-            assert (b / name / "d/f").exists() and (b / name / "d/link").exists()
-        at = os.open(b / "descriptor/d", os.O_PATH)
-        for _ in range(62):     # the watch goes on, but the shard forgets what the mount has looked at
-            os.listdir(b.parent)
-            time.sleep(1)
-        for name, call in calls.items():
-            (a / name / "d").rename(a / name / "moved")
-            fill(a / name / "d", "new")
-            assert call(b / name / "d"), name
-        os.close(at)
 
 
 @promise

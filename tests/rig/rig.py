@@ -1,5 +1,5 @@
 """The rig for Python: commands on it, loads for it, and a trace of its disks. rig.sh builds it."""
-import collections, concurrent.futures, contextlib, dataclasses, glob, json, os, re, signal, subprocess, sys, tempfile, time
+import collections, concurrent.futures, contextlib, dataclasses, glob, json, os, re, signal, sys, tempfile, time
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.dirname(HERE))

@@ -313,13 +313,13 @@ TEST_F(Taken, TheTreeDecidesInALargeDirectoryAsTheShardDoesWithoutReadingIt) {
 
 TEST(LeaseWishes, OnlyABurstAsksAndNotWhileAnUnansweredRequestMayArrive) {
     using client::LeaseWishes;
-    LeaseWishes wishes(false);
+    LeaseWishes wishes;
     const InodeId dir{1};
     Monotonic now{kHour};
     const auto asks = [&](u64 pause) {
         u64 count = 0;
         for (u64 n = 0; n < LeaseWishes::kBurst; n++, now.value += pause) {
-            wishes.changed(dir, now);
+            wishes.changed(now);
             count += wishes.ask(dir, now);
         }
         now.value += LeaseWishes::kAskAgainAfter;
