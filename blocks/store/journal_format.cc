@@ -118,6 +118,7 @@ JournalContents decodeJournal(std::string_view file, u64 first) {
         if (out.damage.empty()) out.damage = std::move(what);
     };
     std::map<std::pair<u32, u32>, std::string> owners; // the key of the last row with this segment and slot
+    std::map<std::string, std::pair<u32, u32>> places; // the segment and slot of the last row with this key
     const auto damagedAt = [](std::size_t sector) {
         return fmt::format("is damaged in the record at byte {}", sector * kJournalSector);
     };
@@ -141,8 +142,10 @@ JournalContents decodeJournal(std::string_view file, u64 first) {
             // The erasure of the slot's previous block may have been in a damaged record.
             if (BlockRow row;
                 change.value && !change.small && change.key.starts_with(kBlockTable) && wire::decodeRow(*change.value, row)) {
-                const std::string before = std::exchange(owners[{row.segment, row.slot}], change.key);
-                if (before != change.key) images.erase(before);
+                const std::pair place(row.segment, row.slot);
+                const std::string before = std::exchange(owners[place], change.key);
+                places[change.key] = place;
+                if (before != change.key && places[before] == place) images.erase(before); // else it was written anew elsewhere
             }
             out.changes.push_back(std::move(change));
         }

@@ -118,6 +118,20 @@ TEST(JournalDecoder, KeepsTheImagesBeforeADamagedRecordUnlessTheirSlotsWereReuse
         << "a gap may hide any number of changes";
 }
 
+TEST(JournalDecoder, ABlockThatWasWrittenAnewKeepsItsImageWhenItsOldSlotIsReused) {
+    std::string file;
+    const auto put = [&](u64 number, u32 n, u32 slot) {
+        const JournalHead head{{{blockKey(kBlockTable, blockId(n)), wire::encode(BlockRow{1, slot, kPage, 0, false})}},
+                               {{blockId(n), 1, u64{slot} * kPage, kPage}}};
+        file += encodeRecord(number, head, {bytesOf(n, kPage)}).view();
+    };
+    put(kFirst, 1, 0);
+    file += encodeRecord(kFirst + 1, {{{blockKey(kBlockTable, blockId(1)), std::nullopt}}, {}}, {}).view();
+    put(kFirst + 2, 1, 1);
+    put(kFirst + 3, 2, 0);
+    EXPECT_EQ(decodeJournal(file, kFirst).images.size(), 2u);
+}
+
 TEST(JournalDecoder, AHeadThatPromisesMoreBytesThanItsRecordHasIsDamage) {
     const JournalHead head{{}, {{blockId(1), 1, 0, kMaxPiece}}};
     const JournalContents found = decodeJournal(encodeRecord(kFirst, head, {}).view(), kFirst);
