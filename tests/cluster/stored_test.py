@@ -65,5 +65,10 @@ def a_cluster_of_format_6_opens_completely():
     opens_completely("format-6")
 
 
+@promise
+def a_cluster_of_format_7_opens_completely():
+    opens_completely("format-7")
+
+
 if __name__ == "__main__":
     main()
