@@ -2,6 +2,8 @@
 
 #include <xxhash.h>
 #include <algorithm>
+#include "core/net/rights.h"
+#include "shard/names/entries.h"
 #include "shard/schema.h"
 #include "tests/sim/spans.h"
 
@@ -10,6 +12,23 @@ namespace skua::sim {
 namespace {
 
 u64 hashOf(std::string_view bytes) { return XXH3_64bits(bytes.data(), bytes.size()); }
+
+// If the command is a step that sets a name which its transaction has not locked, this returns the name's key.
+std::optional<shard::EntryKey> unlockedEntryOf(const store::Reader& rows, const raft::Command& command) {
+    shard::Request request;
+    if (!net::isOneOf<shard::Step>(command.body) || !wire::decode(command.body, request)) return std::nullopt;
+    const auto& step = std::get<shard::Step>(request);
+    const auto* set = std::get_if<shard::SetEntry>(&step.action);
+    if (!set) return std::nullopt;
+    const shard::EntryKey key = shard::entries::keyOf(set->dir, set->name);
+    const auto entry = shard::Entries::get(rows, key);
+    if (entry && entry->lock == step.txn) return std::nullopt;
+    return key;
+}
+
+InodeId targetOf(const store::Reader& rows, const shard::EntryKey& key) {
+    return shard::Entries::get(rows, key).value_or(shard::Entry{}).target;
+}
 
 // A production machine, watched.
 class Watched final : public raft::StateMachine {
@@ -50,8 +69,12 @@ public:
                 world_.fail(fmt::format("group {} has applied request {} of client {} twice", group_.value, c.request.value,
                                         c.client.value));
         }
+        const auto unlocked = kindOf(group_) == GroupKind::kShard ? unlockedEntryOf(rows, c) : std::nullopt;
+        const InodeId target = unlocked ? targetOf(rows, *unlocked) : InodeId{};
         machine_->apply(rows, known(now), c, out);
+        const bool changed = unlocked && targetOf(rows, *unlocked) != target;
         if (rows.failed()) return; // a read failed: nothing comes of it
+        if (changed) world_.fail("a transaction has changed a name that it has not locked");
         // What the machine was told of the level is a part of it, whether it mattered for this entry or not.
         std::string all = fmt::format("level {}", known(now).level);
         for (const auto& [key, value, fresh] : rows.writes())
