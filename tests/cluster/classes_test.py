@@ -30,6 +30,7 @@ def files_go_to_the_class_of_their_size_and_repair_keeps_them_there():
         assert b", class ssd" in c.skua("status", "-v", check=False).stdout
         c.skua("mkdir", "/d")
         assert b"but 0 have a disk of class sdd" in c.skua("policy", "set", "/d", "class=sdd").stdout
+        assert b"sdd" not in c.skua("policy", "set", "/d", "class=").stdout
         assert c.skua("policy", "set", "/d", "class=hdd,1M:ssd", check=False).returncode == 2
         assert b"failure domains" not in c.skua("policy", "set", "/d", "scheme=1+2", "class=1M:ssd,hdd").stdout
 

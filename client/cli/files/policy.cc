@@ -231,7 +231,7 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what,
                       enforced && settings.size() == 1 ? "" : "for new files ", changed, changed == 1 ? "y" : "ies"));
     if (names_quota && limited && !enforced) print(kQuotaTooEarly);
-    if (own.disk_class != policy.own.disk_class)
+    if (!own.disk_class.empty() && own.disk_class != policy.own.disk_class)
         print(narrowClasses(client, geometry::inherit(own, geometry::inherit(policy.resolved, client.cluster.defaultPolicy()))));
     co_return Ok{};
 }
