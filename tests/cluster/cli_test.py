@@ -123,12 +123,13 @@ def a_process_that_died_is_shown_with_its_last_line():
 
 @promise
 def status_names_groups_servers_disks_and_space():
-    s = cluster().status()
+    c = cluster()
+    s = wait_for(lambda: (now := c.status())["healthy"] and now, 30, "a healthy cluster")
     assert {(g["kind"], g["id"]) for g in s["groups"]} == {("registry", 0), ("cdc", 0), *(("shard", i) for i in range(4))}, s["groups"]
     for g in s["groups"]:
         assert g["leader"] in g["members"] and g["term"] >= 1, g
     assert {d["server"] for d in s["disks"]} == {f"blocks-{i}" for i in range(6)}
-    assert s["space"]["capacity"] > 0 and s["healthy"]
+    assert s["space"]["capacity"] > 0
 
 
 @promise
