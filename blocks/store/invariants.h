@@ -7,8 +7,8 @@
 
 #include <string>
 #include <vector>
-#include "blocks/store/index.h"
-#include "blocks/store/journal_format.h"
+#include "blocks/store/index/index.h"
+#include "blocks/store/index/journal_format.h"
 
 namespace skua::blocks {
 

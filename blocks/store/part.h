@@ -5,7 +5,7 @@
 #pragma once
 
 #include "blocks/store/disk_io.h"
-#include "blocks/store/index.h"
+#include "blocks/store/index/index.h"
 #include "core/data/checksum.h"
 
 namespace skua::blocks {

@@ -7,7 +7,7 @@
 
 #include <map>
 #include "blocks/store/catalog.h"
-#include "blocks/store/index_queue.h"
+#include "blocks/store/index/index_queue.h"
 #include "blocks/store/segment_files.h"
 
 namespace skua::blocks {

@@ -12,8 +12,8 @@
 // taken: a slot that seems free may hold a block whose row was lost.
 #pragma once
 
-#include "blocks/store/reader.h"
-#include "blocks/store/writer.h"
+#include "blocks/store/read/reader.h"
+#include "blocks/store/write/writer.h"
 
 namespace skua::blocks {
 

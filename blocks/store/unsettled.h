@@ -6,7 +6,7 @@
 
 #include <unordered_map>
 #include "blocks/store/catalog.h"
-#include "blocks/store/index_queue.h"
+#include "blocks/store/index/index_queue.h"
 
 namespace skua::blocks {
 

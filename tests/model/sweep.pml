@@ -12,7 +12,7 @@
      Shard    what its log applies, one entry a step: shard/content/reservations.cc:make, :use, :useContent, :useBlocks,
               shard/content/contents.cc:stage, :make, :toPast, :restore, :die, shard/content/contents_blocks.cc:fates, and the
               expiry rows (shard/names/expiry.cc:purge) of reservations, staged, past and replaced.
-     Service  one disk: blocks/store/writer.cc:makeDurable, blocks/work/sweep.cc:sweep, :ask,
+     Service  one disk: blocks/store/write/writer.cc:makeDurable, blocks/work/sweep.cc:sweep, :ask,
               blocks/work/garbage.cc:garbageOf, blocks/store/store.cc:erase, blocks/store/unsettled.cc:settle; it crashes,
               and forgets what is under way.
 

@@ -1,5 +1,5 @@
 // The order in which the pieces of several blocks go to a disk, and the syncs that they share.
-#include "blocks/store/write_order.h"
+#include "blocks/store/write/write_order.h"
 
 #include <gtest/gtest.h>
 #include <set>

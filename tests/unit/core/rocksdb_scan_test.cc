@@ -4,7 +4,7 @@
 #include <unistd.h>
 #include <filesystem>
 #include <fstream>
-#include "blocks/store/index.h"
+#include "blocks/store/index/index.h"
 #include "core/store/kv_rocksdb.h"
 
 namespace skua::store {

@@ -1,4 +1,4 @@
-#include "blocks/store/journal_format.h"
+#include "blocks/store/index/journal_format.h"
 
 #include <fmt/format.h>
 #include <xxhash.h>

@@ -1,4 +1,4 @@
-#include "blocks/store/reader.h"
+#include "blocks/store/read/reader.h"
 
 #include "core/base/log.h"
 

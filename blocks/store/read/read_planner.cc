@@ -1,4 +1,4 @@
-#include "blocks/store/read_planner.h"
+#include "blocks/store/read/read_planner.h"
 
 #include <algorithm>
 #include <utility>

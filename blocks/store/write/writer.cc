@@ -1,4 +1,4 @@
-#include "blocks/store/writer.h"
+#include "blocks/store/write/writer.h"
 
 namespace skua::blocks {
 

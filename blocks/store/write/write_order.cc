@@ -1,4 +1,4 @@
-#include "blocks/store/write_order.h"
+#include "blocks/store/write/write_order.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "blocks/store/journal.h"
+#include "blocks/store/index/journal.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

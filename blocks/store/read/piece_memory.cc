@@ -1,4 +1,4 @@
-#include "blocks/store/piece_memory.h"
+#include "blocks/store/read/piece_memory.h"
 
 #include <sys/mman.h>
 #include "core/data/rows.h"

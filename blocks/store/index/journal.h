@@ -10,7 +10,7 @@
 #pragma once
 
 #include "blocks/store/health.h"
-#include "blocks/store/journal_format.h"
+#include "blocks/store/index/journal_format.h"
 
 namespace skua::blocks {
 

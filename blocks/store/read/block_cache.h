@@ -12,7 +12,7 @@
 
 #include <list>
 #include <map>
-#include "blocks/store/piece_memory.h"
+#include "blocks/store/read/piece_memory.h"
 #include "core/async/sync.h"
 #include "core/data/rows.h"
 

@@ -18,7 +18,7 @@
 #include <vector>
 #include "blocks/messages.h"
 #include "blocks/schema.h"
-#include "blocks/store/index_log.h"
+#include "blocks/store/index/index_log.h"
 #include "core/base/result.h"
 
 namespace rocksdb {

@@ -1,4 +1,4 @@
-#include "blocks/store/index.h"
+#include "blocks/store/index/index.h"
 
 #include <rocksdb/cache.h>
 #include <rocksdb/db.h>

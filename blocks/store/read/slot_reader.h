@@ -10,8 +10,8 @@
 // The caller pins the slot. part.h has the owner and the thread.
 #pragma once
 
-#include "blocks/store/block_cache.h"
-#include "blocks/store/read_planner.h"
+#include "blocks/store/read/block_cache.h"
+#include "blocks/store/read/read_planner.h"
 #include "blocks/store/space.h"
 
 namespace skua::blocks {

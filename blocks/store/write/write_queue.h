@@ -6,7 +6,7 @@
 #pragma once
 
 #include "blocks/store/segment_files.h"
-#include "blocks/store/write_order.h"
+#include "blocks/store/write/write_order.h"
 
 namespace skua::blocks {
 

@@ -1,4 +1,4 @@
-#include "blocks/store/block_cache.h"
+#include "blocks/store/read/block_cache.h"
 
 namespace skua::blocks {
 

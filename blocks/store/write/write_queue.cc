@@ -1,4 +1,4 @@
-#include "blocks/store/write_queue.h"
+#include "blocks/store/write/write_queue.h"
 
 namespace skua::blocks {
 

@@ -14,7 +14,7 @@
 
 #include "blocks/store/space.h"
 #include "blocks/store/unsettled.h"
-#include "blocks/store/write_queue.h"
+#include "blocks/store/write/write_queue.h"
 
 namespace skua::blocks {
 

@@ -1,4 +1,4 @@
-#include "blocks/store/slot_reader.h"
+#include "blocks/store/read/slot_reader.h"
 
 #include "core/net/payloads.h"
 

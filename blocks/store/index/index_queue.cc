@@ -1,4 +1,4 @@
-#include "blocks/store/index_queue.h"
+#include "blocks/store/index/index_queue.h"
 
 #include "core/base/log.h"
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include <unordered_map>
-#include "blocks/store/slot_reader.h"
+#include "blocks/store/read/slot_reader.h"
 
 namespace skua::blocks {
 

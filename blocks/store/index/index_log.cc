@@ -1,4 +1,4 @@
-#include "blocks/store/index_log.h"
+#include "blocks/store/index/index_log.h"
 
 #include <fmt/format.h>
 #include <rocksdb/write_batch.h>

@@ -11,7 +11,7 @@
 // after a restart. part.h has the owner and the thread.
 #pragma once
 
-#include "blocks/store/journal.h"
+#include "blocks/store/index/journal.h"
 #include "blocks/store/segment_files.h"
 
 namespace skua::blocks {
