@@ -39,5 +39,9 @@ def unpack_stored(name):
 
 def open_stored(name):
     c = unpack_stored(name)
-    c.up()
+    try:
+        c.up()
+    except BaseException:
+        c.close(keep=True)
+        raise
     return c

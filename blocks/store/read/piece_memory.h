@@ -25,7 +25,7 @@ private:
         std::mutex lock;
         std::vector<Buffer> buffers; // guarded by lock
     };
-    Buffer takeUnused(); // empty: there is none
+    Buffer takeUnused(); // The result is empty if all buffers are in use.
 
     BufferPool pool_;
     std::shared_ptr<Unused> unused_ = std::make_shared<Unused>();
