@@ -2,12 +2,9 @@
 #pragma once
 
 #include <string>
-#include "core/base/config.h"
+#include "core/base/machine.h"
 
 namespace skua::blocks {
-
-// The machine's memory, or the least limit of this process's control groups. `root` stands before /proc and /sys, for tests.
-u64 usableMemory(const std::string& root = "");
 
 // The value of --cache-mib if it is not empty, else `block_cache` of the configuration, else a sixteenth of `memory`. The servers
 // of a local cluster share that sixteenth. Invalid: the value is no size, or it exceeds `memory`.

@@ -34,7 +34,7 @@ constexpr u64 kStopPatienceNs = 10 * kSecond;
 struct RunFlags {
     Common common;
     std::string name, disk_class, address_file, advertise, monitor, cache_mib;
-    u64 ahead_mib = 32, scrub_days = 14, repair_mib_s = 0, spin_us = 0, unclaimed_hours = 30;
+    u64 ahead_mib = 32, scrub_days = 14, repair_mib_s = 0, spin_us = 0, unclaimed_hours = 30, loops = 0;
 };
 
 int fail(const Error& e) {
@@ -66,12 +66,13 @@ Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service) {
     }
 }
 
-StoreOptions storeOptions(const RunFlags& flags, std::size_t disks, u64 cache_bytes) {
+StoreOptions storeOptions(const RunFlags& flags, std::size_t disks, u64 cache_bytes, Loops& loops) {
     constexpr u64 kLeastCache = 2u << 20; // for the sums of the blocks that are being read
     StoreOptions options;
     options.cache = std::max(kLeastCache, cache_bytes / disks);
     options.ahead = flags.ahead_mib << 20;
-    options.only_disk = disks == 1;
+    options.only_disk = disks == 1 && flags.loops == 1;
+    options.loops = &loops;
     const u64 share = descriptorLimit() / 2 / disks; // the other half is for connections
     options.open_segments = static_cast<u32>(std::clamp<u64>(share / 4, 4, options.open_segments));
     options.open_index_files = static_cast<u32>(std::clamp<u64>(share / 2, Index::kLeastOpenFiles, options.open_index_files));
@@ -96,6 +97,13 @@ int run(RunFlags& flags) {
     if (auto fine = net::checkRegistry(flags.common.registry, *config); !fine) return fail(fine.error());
     const auto cache_bytes = cacheBytes(flags.cache_mib, *config, usableMemory());
     if (!cache_bytes) return fail(cache_bytes.error()), kUsage;
+    if (flags.loops > kMostLoops)
+        return fail(Error(Code::Invalid, fmt::format("--loops must be at most {}", kMostLoops))), kUsage;
+    if (flags.loops == 0) {
+        const auto configured = loopCount(*config, usableProcessors());
+        if (!configured) return fail(configured.error()), kUsage;
+        flags.loops = *configured;
+    }
     const auto key = config->clusterKey();
     if (!key) return fail(key.error());
     const auto keys = net::Keys::load(*key);
@@ -104,6 +112,7 @@ int run(RunFlags& flags) {
 
     auto ring = Ring::makeOrExit({.entries = 1024, .spin_ns = flags.spin_us * kMicrosecond});
     Signals signals(*ring);
+    Loops loops(*ring, Loops::besideMain(static_cast<unsigned>(flags.loops)), "data loop");
     Service service(*ring, *keys);
     // Closes what was opened; nothing else has begun.
     const auto giveUp = [&](const Error& e) {
@@ -112,12 +121,12 @@ int run(RunFlags& flags) {
         std::fflush(nullptr);
         std::_Exit(status);
     };
-    DiskOpener opener(*ring, service, keys->cluster(), storeOptions(flags, dirs.size(), *cache_bytes));
+    DiskOpener opener(*ring, service, keys->cluster(), storeOptions(flags, dirs.size(), *cache_bytes, loops));
     // `skua cluster` waits for the address file, and must be able to tell its user that the server has no disk.
     if (const auto opened = runBlocking(*ring, opener.start(dirs, flags.address_file.empty())); !opened) giveUp(opened.error());
-    net::Server server(*ring, net::Credentials::server(*keys, flags.name), service);
+    net::Server server(*ring, net::Credentials::server(*keys, flags.name), service, {.loops = &loops});
     if (const auto listening = server.listen(flags.common.listen); !listening) giveUp(listening.error());
-    net::Pool pool(*ring, net::Credentials::server(*keys, flags.name));
+    net::Pool pool(*ring, net::Credentials::server(*keys, flags.name), {.loops = &loops});
     service.setTransport(pool);
     service.setLink(server.link());
 
@@ -153,7 +162,8 @@ int run(RunFlags& flags) {
     mine.repair_bytes_per_s = flags.repair_mib_s << 20;
     Workers workers(*ring, pool, service, mine);
     workers.start();
-    log::info("serving name={} address={} disks={} {}", flags.name, mine.address.text, dirs.size(), versionText());
+    log::info("serving name={} address={} disks={} loops={} {}", flags.name, mine.address.text, dirs.size(), flags.loops,
+              versionText());
     ring->spawn(waitForEnd(signals, *ring, server, service, workers));
     ring->run();
     monitor.stop(); // a disk that hangs keeps this process alive, and the next one needs the port
@@ -211,6 +221,8 @@ int start(int argc, char** argv) {
         f.option("--cache-mib", r.cache_mib,
                  "Memory for data that was read, MiB for all disks together (default: `block_cache` of the configuration, or a "
                  "sixteenth of the machine's memory)");
+        f.option("--loops", r.loops,
+                 "Event loops that move data; 0: `loops` of the configuration, or one for every two processors and at most 8");
         f.option("--scrub-days", r.scrub_days, kInDays, "Read and verify all blocks once in this many days; 0: never");
         f.option("--unclaimed-hours", r.unclaimed_hours, kInHours,
                  "Blocks that no file refers to are erased after so long: a client that slept may still have use for them");

@@ -19,8 +19,9 @@
 #include "client/space/space_wait.h"
 
 namespace skua {
+class Loops;
 class Offload;
-}
+} // namespace skua
 
 namespace skua::client {
 
@@ -84,9 +85,9 @@ public:
     Folds folds{*this};
     Monotonic oldShardsUntil; // until then, edits use neither patches nor partial spans
 
-    // A thread for parity and sums of long files (client.h's owner keeps it until after stopped()). Null, as in the
-    // simulator: the clock's thread does it.
-    Offload* coder = nullptr;
+    // The owner keeps these two until after stopped(). If they are null, as in the simulator, the clock's thread does their work.
+    Offload* coder = nullptr; // threads that fill stripes, and compute their parity and sums; they may wait for a local file
+    Loops* loops = nullptr;   // for other large copies and checksums
 
     // For blocks of up to `size` bytes; not zeroed.
     Buffer blockBuffer(std::size_t size);

@@ -1,6 +1,7 @@
 #include "client/process.h"
 
 #include <algorithm>
+#include "core/base/machine.h"
 #include "core/base/random.h"
 #include "core/net/address.h"
 #include "core/net/handshake.h"
@@ -12,6 +13,7 @@ namespace {
 constexpr u64 kFirstLook = 300 * kMillisecond, kLookEvery = 2 * kSecond, kProbe = 2 * kSecond;
 constexpr u64 kReadEvery = 500 * kMillisecond; // the configuration, while the registry is away
 constexpr std::size_t kMaxWhy = 160;           // of one address
+constexpr unsigned kLoopEntries = 128;
 
 // What was given where, so that messages can name it.
 struct Given {
@@ -116,11 +118,16 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
     TRY_OK(config.checkCluster("key", credentials.cluster, options.registry));
     while (client.client.value == 0) client.client = ClientId{randomFromKernel()};
     client.seed = randomFromKernel();
+    if (options.loops == 0) { TRY(options.loops, loopCount(config, usableProcessors())); }
     TRY(process->ring_, Ring::make(options.ring));
+    process->loops_ = std::make_unique<Loops>(*process->ring_, Loops::besideMain(options.loops), "data loop",
+                                              RingOptions{.entries = kLoopEntries, .sqe128 = options.ring.sqe128});
+    options.pool.loops = process->loops_.get();
     process->pool_ = std::make_unique<net::Pool>(*process->ring_, std::move(credentials), options.pool);
     process->client_ = std::make_unique<Client>(*process->ring_, *process->pool_, std::move(client));
-    process->coder_ = std::make_unique<Offload>(*process->ring_, 1, "coder");
+    process->coder_ = std::make_unique<Offload>(*process->ring_, options.loops, "coder");
     process->client_->coder = process->coder_.get();
+    process->client_->loops = process->loops_.get();
     if (options.registry.empty() && !config.file().empty()) {
         Process* self = process.get();
         self->client_->cluster.registryAway = [self] {

@@ -24,6 +24,7 @@ struct ProcessOptions {
     std::string config;                // --config; empty: searched
     std::vector<std::string> registry; // --registry; empty: from the configuration
     RingOptions ring;
+    unsigned loops = 0; // event loops that move data; 0: from the configuration, or by the machine
     net::PoolOptions pool;
     ClientOptions client;              // registry, client id and seed are filled in
     u64 start_limit_ns = 30 * kSecond; // for the first map
@@ -41,6 +42,7 @@ public:
     Process(const Process&) = delete;
 
     Ring& ring() { return *ring_; }
+    Loops& loops() { return *loops_; }
     net::Pool& pool() { return *pool_; }
     Client& client() { return *client_; }
     const Config& config() const { return config_; }
@@ -55,8 +57,9 @@ private:
     Task<> readAgain();
     Config config_;
     std::unique_ptr<Ring> ring_;
+    std::unique_ptr<Loops> loops_;
     std::unique_ptr<net::Pool> pool_;
-    std::unique_ptr<Offload> coder_;  // one thread: what it is given is done in that order
+    std::unique_ptr<Offload> coder_;  // one thread for each loop
     std::unique_ptr<Offload> reader_; // of the configuration: its file may be where reading takes long, be it in a mount of ours
     bool reading_ = false;
     Monotonic read_;

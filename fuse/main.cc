@@ -279,6 +279,7 @@ int serveMount(Settings& settings) {
     options.ring.entries = 1024;
     options.ring.spin_ns = 100 * kMicrosecond; // long enough for a woken program to make its next call
     const MountOptions& wanted = settings.mount;
+    options.loops = wanted.loops;
     options.client.limits.total_ns = wanted.soft ? wanted.timeout_s * kSecond : 0;
     const u64 patience = wanted.soft ? wanted.timeout_s * kSecond : 10 * kSecond;
     options.client.patience = {patience, patience, wanted.soft ? patience : 5 * kSecond, !wanted.soft};
@@ -294,6 +295,7 @@ int serveMount(Settings& settings) {
     if (!process) return fail(settings, process.error());
     Ring& ring = (*process)->ring();
     Signals signals(ring);
+    (void)(*process)->loops().start(); // now, so that they are not pinned; the mount also works with fewer
     if (wanted.pin) pinHere();
 
     Offload telling(ring, kTellers, "pages"); // outlives the mount's tasks
@@ -309,7 +311,7 @@ int serveMount(Settings& settings) {
     SessionOptions how;
     how.io_uring = wanted.transport != MountOptions::Transport::kDevFuse;
     how.depth = wanted.depth;
-    auto session = Session::make(ring, args, operations(), &mount, settings.mountpoint, how);
+    auto session = Session::make(ring, (*process)->loops(), args, operations(), &mount, settings.mountpoint, how);
     fuse_opt_free_args(&args);
     if (!session) return fail(settings, session.error());
     if (auto set = client::completeMount(settings.mountpoint, wanted.flags); !set) return fail(settings, set.error());

@@ -7,6 +7,7 @@
 #include <map>
 #include "client/mounts/remount.h"
 #include "core/base/config.h"
+#include "core/base/machine.h"
 #include "core/base/spelling.h"
 #include "core/base/values.h"
 
@@ -68,9 +69,9 @@ Switches switchesOf(MountOptions& o) {
     };
 }
 
-const std::vector<std::string> kWithValues = {"attr_timeout", "entry_timeout", "negative_timeout", "timeout",
-                                              "depth",        "dirty_mib",     "direct_read_mib",  "max_read",
-                                              "durable",      "monitor",       "fsname",           "subtype"};
+const std::vector<std::string> kWithValues = {
+    "attr_timeout", "entry_timeout", "negative_timeout", "timeout", "depth",   "dirty_mib", "direct_read_mib",
+    "max_read",     "durable",       "monitor",          "fsname",  "subtype", "loops"};
 
 Result<> takeValue(MountOptions& o, const std::string& name, const std::string& value) {
     if (name.ends_with("timeout")) {
@@ -83,6 +84,9 @@ Result<> takeValue(MountOptions& o, const std::string& name, const std::string& 
     } else if (name == "depth") {
         TRY(const u64 depth, parseCount(value, 1, kMostDepth));
         o.depth = static_cast<unsigned>(depth);
+    } else if (name == "loops") {
+        TRY(const u64 loops, parseCount(value, 1, kMostLoops));
+        o.loops = static_cast<unsigned>(loops);
     } else if (name == "dirty_mib") {
         TRY(o.dirty_mib, parseWhole(value, kInMib));
     } else if (name == "direct_read_mib") {
@@ -139,7 +143,7 @@ std::string optionHelp() {
            "allow it)\n"
            "  attr_timeout=S      how many seconds modes, sizes and times are cached unless a server reports a change (default: "
            "10)\n"
-           "  entry_timeout=S     the same for names (default: 10; directories and links at most 0.1);\n"
+           "  entry_timeout=S     the same for names (default: 10; directories and links at most 1);\n"
            "                      open() always asks the server\n"
            "  negative_timeout=S  how many seconds it is cached that a name does not exist (default: 0)\n"
            "  durable=close       close(), mkdir() and the others return when the change is durable (the default)\n"
@@ -161,7 +165,8 @@ std::string optionHelp() {
            "                      them once in large pieces, and slower for small or repeated reads (default: off)\n"
            "  io_uring, dev_fuse  how the kernel passes requests (default: io_uring, if it is available)\n"
            "  depth=N             requests at the same time per queue, 1 to 1024 (default: 32)\n"
-           "  pin                 keeps the driver's thread on one processor\n"
+           "  loops=N             event loops that move data, 1 to 64 (default: one for every two processors, at most 8)\n"
+           "  pin                 keeps the driver's main thread on one processor\n"
            "  max_read=SIZE       the largest read request that the kernel sends, at least 4K\n"
            "Times and sizes may have units: 500ms, 5m, 1G. Switches also take a value: local_locks=no.\n"
            "The general options of mount(8) work: sync, dirsync, noexec, suid, dev, strictatime, nodiratime, lazytime, "

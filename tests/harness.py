@@ -146,7 +146,7 @@ class Cluster:
         self.scratch = directory or tempfile.mkdtemp(prefix="skua-test-")
         self.own = directory is None
         self.dir = os.path.join(self.scratch, "cluster")
-        self.env = {k: v for k, v in os.environ.items() if not k.startswith("SKUA_")}
+        self.env = {k: v for k, v in os.environ.items() if not k.startswith("SKUA_") or k == "SKUA_LOOPS"}
         self.env["SKUA_CONFIG"] = os.path.join(self.dir, "skua.conf")
         self.disks, self.shards, self.replicas, self.options = disks, shards, replicas, list(options)
         self.mounted = None

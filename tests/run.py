@@ -6,7 +6,7 @@ A GoogleTest binary counts its cases; any other program counts its lines "ok NAM
 program printed is shown. Each program has a line when it ends, so lines of suites that run side by side mix.
 
 Tests with real processes wait for most of their time, and the other suites compute. So both kinds run side by side, and each
-promise of a Python test is a job of its own. With --long or --sanitized, one suite runs after the other, file by file.
+promise of a Python test is a job of its own. With --long, one suite runs after the other, file by file.
 """
 import argparse, collections, concurrent.futures, glob, json, os, random, re, subprocess, sys, tempfile, threading, time
 
@@ -15,6 +15,7 @@ parser.add_argument("--build", default="build/release")
 parser.add_argument("--suites", default="")
 parser.add_argument("--long", action="store_true")
 parser.add_argument("--sanitized", action="store_true")
+parser.add_argument("--threads", action="store_true", help="for ThreadSanitizer: leaves out the simulator, which has one thread")
 args = parser.parse_args()
 root = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 os.chdir(root)
@@ -23,6 +24,9 @@ env = dict(os.environ, SKUA_BUILD=os.path.abspath(args.build), SKUA_LONG="1" if 
            ASAN_OPTIONS="detect_leaks=0:" + os.environ.get("ASAN_OPTIONS", ""),
            # block_store_test forks to be killed; the child has threads of its own.
            TSAN_OPTIONS="die_after_fork=0:suppressions=%s/tests/tsan.supp:" % root + os.environ.get("TSAN_OPTIONS", ""))
+
+if args.sanitized:
+    env.setdefault("SKUA_LOOPS", "3")       # on a small machine, too
 
 
 class Outcome:
@@ -86,7 +90,7 @@ cores = max(1, min(4, len(os.sched_getaffinity(0))))
 suites = {
     "tree": (2, 900, python("tests/tree/*_test.py")),
     "unit": (2, 600 * slow, [(os.path.basename(p), [os.path.abspath(p)]) for p in sorted(glob.glob(build("tests/unit/*_test")))]),
-    "sim": (2, 7200 if args.long else 2400 * slow, python("tests/sim/*_test.py")),
+    "sim": (2, 7200 if args.long else 2400 * slow, [] if args.threads else python("tests/sim/*_test.py")),
     "mutations": (1, 6 * 3600, python("tests/sim/mutations.py") if args.long else []),
     # They search the models, not this tree's programs: nothing but a change of a model can fail them.
     "model": (1, 7200 if args.long else 2400, python("tests/model/*_test.py") if args.long or "model" in args.suites else []),
@@ -148,14 +152,14 @@ def yielding(job):
 
 
 started = time.monotonic()
-if args.sanitized or args.long:
+if args.long:
     for suite in chosen:
         run_all(jobs_of(suite), suites[suite][0])
 else:
     with concurrent.futures.ThreadPoolExecutor(3) as lanes:
         for lane in [lanes.submit(run_all, map(yielding, jobs_of("sim", "fuzz", "model", "tree")), 2),
                      lanes.submit(run_all, jobs_of("unit"), cores),
-                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 4 * cores)]:
+                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), (2 if args.sanitized else 4) * cores)]:
             lane.result()
 for name in failures:
     print(f"failed: {name}")

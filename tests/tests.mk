@@ -56,7 +56,7 @@ test-tools: deps-quick
 
 # Each suite may be run alone: make test SUITES=unit,cluster
 test: test-tools test-binaries $(if $(SAN),,fuzz-binaries)
-	@python3 tests/run.py --build $(O) $(if $(SUITES),--suites "$(SUITES)") $(if $(SAN),--sanitized)
+	@python3 tests/run.py --build $(O) $(if $(SUITES),--suites "$(SUITES)") $(if $(SAN),--sanitized) $(if $(filter thread,$(SAN)),--threads)
 # These build what they compare this tree with, need its programs only, and are not repeated with sanitizers.
 WITH_OTHERS := mutations upgrade
 USUAL := $(if $(SUITES),$(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES))),all)
@@ -64,7 +64,7 @@ test-long: test-tools all $(if $(USUAL),test-binaries fuzz-binaries)
 	@python3 tests/run.py --build $(O) --long $(if $(SUITES),--suites "$(SUITES)")
 ifneq ($(USUAL),)
 	+@$(MAKE) --no-print-directory SAN=address,undefined test
-	+@$(MAKE) --no-print-directory SAN=thread SUITES=unit test
+	+@$(MAKE) --no-print-directory SAN=thread test
 endif
 
 SEED ?= 1

@@ -1,7 +1,5 @@
 #include "blocks/store/disk_io.h"
 
-#include <pthread.h>
-#include <csignal>
 #include "core/data/slow.h"
 
 namespace skua::blocks {
@@ -31,32 +29,7 @@ private:
 
 DiskIo::DiskIo(Ring& ring) : ring_(ring), offload_(ring, kBlockingThreads, "disk") {}
 
-DiskIo::~DiskIo() {
-    if (own_) own_->post([this] { leaving_ = true; });
-    released_.set_value();
-    if (thread_.joinable()) thread_.join();
-}
-
-Result<> DiskIo::start() {
-    std::promise<Result<>> started;
-    auto result = started.get_future();
-    thread_ = std::thread(&DiskIo::serve, this, std::move(started));
-    return result.get();
-}
-
-void DiskIo::serve(std::promise<Result<>> started) {
-    sigset_t all;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, nullptr);
-    pthread_setname_np(pthread_self(), "disk ring");
-    const auto ring = Ring::make({.entries = kOwnRingEntries});
-    if (!ring) return started.set_value(Error(Code::Unavailable, ring.error().detail));
-    own_ = ring->get();
-    const auto released = released_.get_future();
-    started.set_value(Ok{});
-    own_->runUntil(leaving_);
-    released.wait();
-}
+Result<> DiskIo::start() { return own_.emplace(ring_, 1, "disk ring", RingOptions{.entries = kOwnRingEntries}).start(); }
 
 template <class Begin>
 Task<Result<int>> DiskIo::submit(Access access, u64 reference_ns, Begin begin) {
@@ -64,25 +37,15 @@ Task<Result<int>> DiskIo::submit(Access access, u64 reference_ns, Begin begin) {
     const Monotonic began = ring_.now();
     Result<int> result = 0;
     if (own_) {
-        Event done;
-        own_->post([&] { own_->spawn(relay(begin, result, done)); });
-        auto answered = done.wait();
-        (void)co_await answered;
+        const int n = co_await own_->submit(begin);
+        result = n;
+        if (n < 0) result = kernelError(n);
     } else {
         Operation operation = begin(ring_);
         result = co_await operation;
     }
     meter_.add(began, ring_.now(), reference_ns);
     co_return result;
-}
-
-// Runs on the disk's ring.
-template <class Begin>
-Task<> DiskIo::relay(Begin begin, Result<int>& result, Event& done) {
-    Operation operation = begin(*own_);
-    result = co_await operation;
-    ring_.post([&done] { done.set(); });
-    co_return Ok{};
 }
 
 Task<Result<int>> DiskIo::readv(int fd, std::span<const iovec> into, u64 at) {

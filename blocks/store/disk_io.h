@@ -12,13 +12,10 @@
 
 #include <array>
 #include <functional>
-#include <future>
 #include <list>
-#include <thread>
 #include "core/async/buffer.h"
+#include "core/async/loops.h"
 #include "core/async/offload.h"
-#include "core/async/ring.h"
-#include "core/async/sync.h"
 #include "core/base/pace.h"
 
 namespace skua::blocks {
@@ -29,7 +26,7 @@ enum class Access : u8 { kRead, kWrite, kLong };
 class DiskIo {
 public:
     explicit DiskIo(Ring& ring);
-    ~DiskIo(); // nothing may be under way
+    ~DiskIo() = default; // nothing may be under way
     DiskIo(const DiskIo&) = delete;
 
     // Starts the disk's own ring. Without this call, the process's ring is used.
@@ -59,9 +56,6 @@ private:
     // `begin` starts the Operation on the ring that it is given.
     template <class Begin>
     Task<Result<int>> submit(Access access, u64 reference_ns, Begin begin);
-    template <class Begin>
-    Task<> relay(Begin begin, Result<int>& result, Event& done);
-    void serve(std::promise<Result<>> started);
 
     Ring& ring_;
     Offload offload_;
@@ -71,10 +65,7 @@ private:
     bool closed_ = false;
     Event ended_; // an access has ended after close()
 
-    Ring* own_ = nullptr; // lives on thread_
-    std::thread thread_;
-    bool leaving_ = false;        // used on thread_ only
-    std::promise<void> released_; // nobody posts to own_ any more
+    std::optional<Loops> own_;
 };
 
 } // namespace skua::blocks

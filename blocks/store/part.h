@@ -23,11 +23,12 @@ struct StoreOptions {
     u64 compact_ns = 20 * kSecond;       // the shortest pause between two compactions of small blocks
     bool new_disk = true;                // its index is made if it is not there
     u64 silent_ns = kMinute;             // a disk that cannot be read, or hangs, for so long counts as missing
-    bool only_disk = true;               // of its process: no other disk needs protection from it
+    bool only_disk = true;               // of its process: it may use the main loop's ring
     u64 stall_ns = 5 * kSecond;          // see Health::stalls()
     u32 open_segments = 64;              // files that stay open; more only while they are in use
     u32 open_index_files = Index::kOpenFiles;
-    u32 format = 0; // of the disk
+    u32 format = 0;         // of the disk
+    Loops* loops = nullptr; // for checksums; they outlive the store
 };
 
 // What readers and writers do with the disk. They count it here, and background work gives way to them.

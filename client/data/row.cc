@@ -2,6 +2,7 @@
 
 #include <bit>
 #include "client/data/block_choice.h"
+#include "core/async/loops.h"
 #include "core/base/log.h"
 #include "core/data/checksum.h"
 #include "core/data/erasure.h"
@@ -48,10 +49,13 @@ struct RowJob {
     u32 blocks() const { return static_cast<u32>(cells.size()); }
 };
 
-bool isRight(const RowJob& job, const BlockRef& ref, const Services::Answer<blocks::ReadBlock>& answer) {
+Task<bool> isRight(const RowJob& job, const BlockRef& ref, const Services::Answer<blocks::ReadBlock>& answer) {
     const auto& sums = answer.reply.sums;
-    return answer.payload.size() == job.length() && sums.size() == job.length() / kPage &&
-           firstBadPage(ref.id, job.row.from / kPage, answer.payload.data(), sums) == sums.size();
+    if (answer.payload.size() != job.length() || sums.size() != job.length() / kPage) co_return false;
+    std::size_t bad = 0;
+    std::function<void()> check = [&] { bad = firstBadPage(ref.id, job.row.from / kPage, answer.payload.data(), sums); };
+    co_await computeOn(job.client.loops, job.length(), std::move(check));
+    co_return bad == sums.size();
 }
 
 Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
@@ -71,10 +75,11 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
     auto answer = co_await services.ask(ref.service, request, Buffer(), kCallLimit, &transfer);
     if (answer) transfer.moved = job->length();
     // Wrong bytes may have become so on their way from the disk: only the same again is reported.
-    bool right = answer && !job->over && isRight(*job, ref, *answer);
+    bool right = false;
+    if (answer && !job->over) right = co_await isRight(*job, ref, *answer);
     if (answer && !right && !job->over) {
         answer = co_await services.ask(ref.service, request, Buffer(), kCallLimit, &transfer);
-        right = answer && isRight(*job, ref, *answer);
+        if (answer) right = co_await isRight(*job, ref, *answer);
     }
     if (job->over) co_return Ok{};
     job->late &= ~bit;
@@ -216,20 +221,24 @@ Task<Result<>> gather(std::shared_ptr<RowJob> job) {
     co_return Ok{};
 }
 
-Result<> decodeRow(RowJob& job, u32 data, u32 parity) {
+Task<Result<>> decodeRow(RowJob& job, u32 data, u32 parity) {
     const u64 lost = job.row.want & ~job.good;
     if (data == 1) {
         job.cells[0] = job.cells[static_cast<u32>(std::countr_zero(job.good))];
-        return Ok{};
+        co_return Ok{};
     }
     std::vector<u8*> cells(job.blocks(), nullptr);
     for (u32 i = 0; i < job.blocks(); i++) {
         if (lost & 1ull << i) job.cells[i] = net::takePayload(job.length());
         if ((lost | job.good) & 1ull << i) cells[i] = job.cells[i].data();
     }
-    if (!Erasure::of(data, parity).decode(job.good, lost, cells.data(), job.length()))
-        return Error(Code::Corrupt, "too few blocks to compute the missing ones");
-    return Ok{};
+    bool decoded = false;
+    std::function<void()> decode = [&] {
+        decoded = Erasure::of(data, parity).decode(job.good, lost, cells.data(), job.length());
+    };
+    co_await computeOn(job.client.loops, job.length(), std::move(decode));
+    if (!decoded) co_return Error(Code::Corrupt, "too few blocks to compute the missing ones");
+    co_return Ok{};
 }
 
 } // namespace
@@ -259,7 +268,7 @@ Task<Result<RowCells>> readRow(Client& client, Row row) {
     CO_TRY_OK(gathered);
     if ((job->row.want & ~job->good) != 0) {
         client.services.stats.degraded++;
-        CO_TRY_OK(decodeRow(*job, data, parity));
+        CO_TRY_OK(co_await decodeRow(*job, data, parity));
     }
     // Who still waits for a silent service must not keep the cells of the others in memory.
     RowCells got;

@@ -38,7 +38,7 @@ void SpanJob::choose(u32 length) {
     }
     const std::string before = std::exchange(head, {});
     filled = 0;
-    lay({reinterpret_cast<const u8*>(before.data()), before.size()});
+    lay({reinterpret_cast<const u8*>(before.data()), before.size()}, Buffer());
 }
 
 void SpanJob::keepInHead(std::span<const u8> bytes) {
@@ -46,7 +46,7 @@ void SpanJob::keepInHead(std::span<const u8> bytes) {
     filled += static_cast<u32>(bytes.size());
 }
 
-std::size_t SpanJob::fill(std::span<const u8> bytes) {
+std::size_t SpanJob::fill(std::span<const u8> bytes, const Buffer& owner) {
     bytes = bytes.first(std::min<std::size_t>(bytes.size(), room()));
     if (bytes.empty()) return 0;
     const std::size_t taken = bytes.size();
@@ -56,13 +56,13 @@ std::size_t SpanJob::fill(std::span<const u8> bytes) {
     if (!chosen && geometry::choose(policy, length) == geometry::choose(policy, most) &&
         classFor(policy.disk_class, offset + length) == diskClass())
         choose(most);
-    if (chosen) lay(bytes);
+    if (chosen) lay(bytes, owner);
     else keepInHead(bytes);
     return taken;
 }
 
 // Copies into full stripes: byte p of stripe s is in cell p / cell.
-void SpanJob::lay(std::span<const u8> bytes) {
+void SpanJob::lay(std::span<const u8> bytes, const Buffer& owner) {
     const u32 cell = geometry.cell, stripe = cell * geometry.data;
     while (!bytes.empty()) {
         const u32 s = filled / stripe, p = filled % stripe, in_cell = p % cell;
@@ -72,7 +72,8 @@ void SpanJob::lay(std::span<const u8> bytes) {
         // complete() has laid them anew.
         const u64 at = static_cast<u64>(s) * cell + in_cell;
         if (at + n > blocks[0].bytes.size() || !head.empty()) return keepInHead(bytes);
-        std::memcpy(to + at, bytes.data(), n);
+        if (owner.empty()) std::memcpy(to + at, bytes.data(), n);
+        else toCopy_.push_back({owner.slice(static_cast<std::size_t>(bytes.data() - owner.data()), n), to + at});
         filled += static_cast<u32>(n);
         bytes = bytes.subspan(n);
         if (filled % stripe == 0) {
@@ -89,14 +90,19 @@ bool SpanJob::read(const StripeRead& from, u64 at) {
     if (room() < stripe || !head.empty() || static_cast<u64>(s + 1) * cell > blocks[0].bytes.size()) return false;
     filled += stripe;
     sealed = s + 1;
-    sealing++;
-    client.services.background().spawn(sealByCoder(shared_from_this(), s * cell, cell, from, at));
+    giveToCoder(s * cell, cell, from, at);
     return true;
 }
 
-Task<> SpanJob::sealByCoder(std::shared_ptr<SpanJob> job, u32 block_offset, u32 cell, StripeRead read, u64 at) {
+void SpanJob::giveToCoder(u32 block_offset, u32 cell, const StripeRead& from, u64 at) {
+    sealing.insert(block_offset);
+    client.services.background().spawn(sealByCoder(shared_from_this(), block_offset, cell, std::exchange(toCopy_, {}), from, at));
+}
+
+Task<> SpanJob::sealByCoder(std::shared_ptr<SpanJob> job, u32 block_offset, u32 cell, Copies copies, StripeRead read, u64 at) {
     Result<> done = Ok{};
     std::function<void()> work = [&] {
+        make(copies);
         if (read) {
             iovec cells[kMaxData];
             for (u32 i = 0; i < job->geometry.data; i++) cells[i] = {job->blocks[i].bytes.data() + block_offset, cell};
@@ -107,21 +113,23 @@ Task<> SpanJob::sealByCoder(std::shared_ptr<SpanJob> job, u32 block_offset, u32 
     };
     auto running = job->client.coder->run(std::move(work));
     co_await running;
-    job->sealing--;
+    copies.clear();
+    job->sealing.erase(block_offset);
     if (!done && job->error.code == Code::Ok) job->error = done.error();
     job->encoded(block_offset, cell);
     co_return Ok{};
 }
 
-// One stripe is whole: parity and sums. By the coder if there is one and it is worth it, or if it has earlier stripes.
+// One stripe is whole: parity and sums. By the coder if there is one and it is worth it.
 void SpanJob::seal(u32 block_offset, u32 cell) {
-    if (client.coder && (sealing > 0 || geometry.data * cell >= kWorthTheCoder)) {
-        sealing++;
-        client.services.background().spawn(sealByCoder(shared_from_this(), block_offset, cell, {}, 0));
-        return;
-    }
+    if (client.coder && geometry.data * cell >= kWorthTheCoder) return giveToCoder(block_offset, cell, {}, 0);
+    make(std::exchange(toCopy_, {}));
     encode(block_offset, cell);
     encoded(block_offset, cell);
+}
+
+void SpanJob::make(const Copies& copies) {
+    for (const Copy& copy : copies) std::memcpy(copy.to, copy.from.data(), copy.from.size());
 }
 
 // On any thread: touches these cells and their sums only.
@@ -137,8 +145,10 @@ void SpanJob::encode(u32 block_offset, u32 cell) {
     }
 }
 
+// Stripes end in any order.
 void SpanJob::encoded(u32 block_offset, u32 cell) {
-    for (auto& b : blocks) b.ready = block_offset + cell;
+    encodedTo_ = std::max(encodedTo_, block_offset + cell);
+    for (auto& b : blocks) b.ready = sealing.empty() ? encodedTo_ : std::min(encodedTo_, *sealing.begin());
     changed.pulse();
 }
 
@@ -157,6 +167,7 @@ void SpanJob::complete() {
     if (sealed < stripes) {
         // The last stripe has shorter cells: its bytes are gathered, then laid anew.
         const geometry::Stripe last = geometry::stripe(geometry, filled, stripes - 1);
+        make(std::exchange(toCopy_, {}));
         std::string rest;
         const u32 gathered = last.bytes - static_cast<u32>(head.size());
         for (u32 p = 0; p < gathered;) {
@@ -191,6 +202,7 @@ void SpanJob::release() {
 
 void SpanJob::abandon() {
     completed = abandoned = true;
+    toCopy_.clear();
     changed.pulse();
 }
 

@@ -2,7 +2,7 @@
 // tasks that send it; inner part of writer.h.
 //
 //   fill() ──► stripe whole: encode, sums ──► blocks[i].ready grows ──► attempts send pieces
-//   read() ──► (coder's thread) stripe read, encode, sums ──► the same
+//   read() ──► (a coder thread) stripe read, encode, sums ──► the same
 //   complete() ──► last stripe, shorter ──► attempts finish ──► receipts ──► finished
 //
 // Each block has one driver, which starts attempts (a service and a block id each): the next one when the
@@ -11,6 +11,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <vector>
 #include "client/client.h"
 #include "client/data/writer.h"
@@ -45,7 +46,8 @@ struct BlockJob {
 struct SpanJob : std::enable_shared_from_this<SpanJob> {
     SpanJob(Client& c, NewId id, ContentId content, const Policy& policy, u64 offset, u64 length_known);
 
-    std::size_t fill(std::span<const u8> bytes);
+    // `owner`: the buffer of these bytes, if they will not change, so that the coder can copy them later. It may be empty.
+    std::size_t fill(std::span<const u8> bytes, const Buffer& owner);
     void complete();
     // The next full stripe, straight from where its bytes are; only where the geometry was chosen and nothing is in
     // `head`, with a coder. False: this stripe is not a full one.
@@ -55,7 +57,7 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     u64 room() const { return completed ? 0 : most - filled; }
     u64 blockSum(u32 index) const; // of the ready pages
     std::string diskClass() const; // that the policy wants; it is final once the geometry is chosen
-    bool sealedAll() const { return completed && sealing == 0; }
+    bool sealedAll() const { return completed && sealing.empty(); }
 
     Client& client;
     const NewId id;
@@ -67,11 +69,11 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     u32 most = 0; // bytes that it takes
     u32 filled = 0;
     Geometry geometry;
-    bool chosen = false;  // the geometry is, and buffers are there
-    std::string head;     // bytes until then
-    u32 sealed = 0;       // stripes, or given to the coder
-    u32 sealing = 0;      // of those, how many the coder still has; they end in order
-    u32 block_length = 0; // final once completed, else the most it can be
+    bool chosen = false;   // the geometry is, and buffers are there
+    std::string head;      // bytes until then
+    u32 sealed = 0;        // stripes, or given to the coder
+    std::set<u32> sealing; // those that the coder still has, by their offset in the blocks
+    u32 block_length = 0;  // final once completed, else the most it can be
     bool completed = false, finished = false, abandoned = false;
     Monotonic completed_at;
     std::vector<BlockJob> blocks;
@@ -80,13 +82,23 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     Event changed;
 
 private:
+    struct Copy {
+        Buffer from;
+        u8* to = nullptr;
+    };
+    using Copies = std::vector<Copy>;
+    static void make(const Copies& copies);
     void choose(u32 length);
     void keepInHead(std::span<const u8> bytes);
-    void lay(std::span<const u8> bytes);
+    void lay(std::span<const u8> bytes, const Buffer& owner);
     void seal(u32 block_offset, u32 cell);
     void encode(u32 block_offset, u32 cell);
     void encoded(u32 block_offset, u32 cell);
-    static Task<> sealByCoder(std::shared_ptr<SpanJob> job, u32 block_offset, u32 cell, StripeRead read, u64 at);
+    void giveToCoder(u32 block_offset, u32 cell, const StripeRead& from, u64 at);
+    static Task<> sealByCoder(std::shared_ptr<SpanJob> job, u32 block_offset, u32 cell, Copies copies, StripeRead read, u64 at);
+
+    Copies toCopy_;     // the bytes of the current stripe that are not in the blocks yet
+    u32 encodedTo_ = 0; // the end of the last stripe that is encoded
 };
 
 // Places and sends it; ends when every block is settled. Spawned once, when the geometry is chosen.

@@ -41,9 +41,9 @@ void SpanWriter::onRelease(std::function<void()> released) {
 u64 SpanWriter::room() const { return job_->room(); }
 u64 SpanWriter::filled() const { return job_->filled; }
 
-std::size_t SpanWriter::fill(std::span<const u8> bytes) {
+std::size_t SpanWriter::fill(std::span<const u8> bytes, const Buffer& owner) {
     const bool before = job_->chosen;
-    const std::size_t taken = job_->fill(bytes);
+    const std::size_t taken = job_->fill(bytes, owner);
     if (!before && job_->chosen) job_->client.services.background().spawn(runSpan(job_));
     return taken;
 }
@@ -56,7 +56,7 @@ u32 SpanWriter::read(const StripeRead& from, u64 at) {
 
 Task<> SpanWriter::sealed() {
     std::shared_ptr<SpanJob> job = job_;
-    while (job->sealing > 0) {
+    while (!job->sealing.empty()) {
         auto waiting = job->changed.wait();
         (void)co_await waiting;
     }
@@ -195,7 +195,7 @@ Task<Result<>> SpanQueue::writeData(SpanSource& source, u64 from, u64 to, std::v
             auto bytes = co_await source.read(from, until);
             if (!bytes) span->cancel();
             CO_TRY_OK(bytes);
-            for (const Buffer& b : *bytes) CHECK(span->writer->fill(b.span()) == b.size());
+            for (const Buffer& b : *bytes) CHECK(span->writer->fill(b) == b.size());
             from = until;
             if (from == end) span->complete();
             Sleep breath(client_.clock, 0);

@@ -15,7 +15,8 @@ namespace skua::client {
 
 inline constexpr u64 kWorthAHole = 64u << 10; // fewer zeros are written
 
-// Reads exactly what `into` takes, from `at` on; called on the coder's thread. The Error names the object.
+// Reads exactly what `into` takes, from `at` on; called on the coder's threads, several times at once. The Error names the
+// object.
 using StripeRead = std::function<Result<>(u64 at, std::span<const iovec> into)>;
 
 struct SpanJob; // a span on its way to the services; shared with its tasks
@@ -35,7 +36,9 @@ public:
     u64 room() const;
     u64 filled() const;
     // Takes up to room() bytes: how many. Starts sending what is whole.
-    std::size_t fill(std::span<const u8> bytes);
+    std::size_t fill(std::span<const u8> bytes) { return fill(bytes, Buffer()); }
+    // The same, but the bytes may be copied later on another thread. They must not change while anybody holds their buffer.
+    std::size_t fill(const Buffer& bytes) { return fill(bytes.span(), bytes); }
     // The next stripe of so many bytes is read to its place by the client's coder, without a copy: on an empty
     // writer made with `length_known`, then again and again; not mixed with fill(). 0: use fill(). What read() says
     // wrong is finish()'s Error.
@@ -46,6 +49,7 @@ public:
     Task<Result<shard::SpanWithProofs>> finish(); // complete(), and waits for the receipts
 
 private:
+    std::size_t fill(std::span<const u8> bytes, const Buffer& owner);
     std::shared_ptr<SpanJob> job_;
 };
 
@@ -77,7 +81,7 @@ class SpanSource {
 public:
     virtual ~SpanSource() = default;
     virtual Task<Result<Run>> runAt(u64 offset) = 0;
-    virtual Task<Result<std::vector<Buffer>>> read(u64 from, u64 to) = 0; // all of it
+    virtual Task<Result<std::vector<Buffer>>> read(u64 from, u64 to) = 0; // all of it; they do not change any more
 };
 
 // One task uses it at a time. Others may cancel its spans meanwhile.

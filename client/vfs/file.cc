@@ -3,6 +3,7 @@
 #include "client/vfs/locks/waiting.h"
 #include "client/vfs/name_checks.h"
 #include "client/vfs/vfs.h"
+#include "core/async/loops.h"
 #include "core/base/log.h"
 
 namespace skua::vfs {
@@ -81,9 +82,23 @@ Task<Result<std::vector<Buffer>>> readNode(Vfs& vfs, const Call& call, NodePtr n
     co_return got;
 }
 
+// Empty: the main loop is to copy the bytes itself.
+Task<Buffer> copyOnLoop(Vfs& vfs, std::span<const u8> bytes) {
+    Loops* const loops = vfs.client.loops;
+    if (bytes.size() <= Memory::kPooled / 2 || bytes.size() > Memory::kPooled || !loops || !loops->takes(bytes.size()))
+        co_return Buffer();
+    auto copy = vfs.memory.allocate(Memory::kPooled);
+    if (!copy) co_return Buffer();
+    std::function<void()> work = [&] { std::memcpy(copy->data(), bytes.data(), bytes.size()); };
+    co_await loops->run(std::move(work));
+    co_return std::move(*copy);
+}
+
 Task<Result<>> writeNode(Vfs& vfs, const Call& call, NodePtr node, LockUser user, File::Write what) {
     if (node->locks) { CO_TRY_OK(co_await checkLocks(vfs, node, user)); }
     Locked locked = co_await lock(node);
+    if (call.gone()) co_return Error(Code::Busy);
+    Buffer copy = co_await copyOnLoop(vfs, what.bytes);
     if (call.gone()) co_return Error(Code::Busy);
     const bool was_dirty = node->content->dirty();
     auto toTheEnd = [&] {
@@ -98,7 +113,7 @@ Task<Result<>> writeNode(Vfs& vfs, const Call& call, NodePtr node, LockUser user
     if (call.gone()) co_return Error(Code::Busy);
     toTheEnd(); // somebody has opened the file meanwhile, and heard that it is longer now
     if (node->locks && hasLostLock(vfs, *node, user)) done = Error(Code::LockLost, "this program's lock was lost");
-    if (done) done = node->content->write(what.offset, what.bytes, what.append, vfs.now());
+    if (done) done = node->content->write(what.offset, what.bytes, what.append, vfs.now(), std::move(copy));
     if (!was_dirty) vfs.attributes.changedHere(node);
     CO_TRY_OK(done);
     locked.unlock();

@@ -19,7 +19,7 @@ public:
     enum class State : u8 { kUnopened, kOpen, kClosed };
     struct Write {
         u64 offset = 0;
-        std::span<const u8> bytes; // valid until the call has ended or is gone
+        std::span<const u8> bytes; // readable until the call has ended; they may change once it is gone
         bool append = false, sync = false;
     };
 

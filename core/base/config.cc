@@ -100,7 +100,7 @@ Result<Config> Config::loadSettings(const std::string& path) {
 
 std::vector<std::string> Config::warnings() const {
     const std::vector<std::string> known = {"cluster", "registry", "key",      "cluster_key", "reservation",
-                                            "disks",   "shards",   "replicas", "block_cache"};
+                                            "disks",   "shards",   "replicas", "block_cache", "loops"};
     std::vector<std::string> out;
     for (const auto& [key, line] : lines_)
         if (out.size() < kMostWarnings && std::ranges::count(known, key) == 0)

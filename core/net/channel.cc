@@ -104,7 +104,7 @@ Task<Result<>> Pool::Channel::connect() {
     }
     if (!peer) co_return peer.error();
     Connection::Listener& listener = *this;
-    connection_ = std::make_shared<Connection>(ring, fd, *peer, listener);
+    connection_ = std::make_shared<Connection>(ring, fd, *peer, listener, pool_.options_.loops);
     co_return Ok{};
 }
 

@@ -29,12 +29,13 @@ void tuneSocket(int fd, bool loopback) {
     if (loopback) setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5); // 1.3 to 1.6 x BBR there
 }
 
-Connection::Connection(Ring& ring, int fd, Peer peer, Listener& listener, std::shared_ptr<Unsent> all)
+Connection::Connection(Ring& ring, int fd, Peer peer, Listener& listener, Loops* loops, std::shared_ptr<Unsent> all)
     : ring_(ring),
       fd_(fd),
       loopback_(isLoopback(fd)),
       peer_(std::move(peer)),
       listener_(listener),
+      loops_(loops),
       all_(std::move(all)),
       payloads_(all_ != nullptr, loopback_) {}
 
@@ -64,15 +65,24 @@ Task<Error> Connection::run() {
         }
         const std::span<u8> room = parser_.room();
         const Monotonic began = ring_.now();
-        Operation op = ring_.recv(fd_, room.data(), room.size(), parser_.wantsAll() ? MSG_WAITALL : 0);
-        (void)co_await op;
-        if (op.result() <= 0) {
-            if (op.result() == -EINTR) continue;
-            close(op.result() == 0 ? Error(Code::Unavailable, "the other side closed the connection") : kernelError(op.result()));
+        const auto receive = [fd = fd_, room, flags = parser_.wantsAll() ? MSG_WAITALL : 0](Ring& ring) {
+            return ring.recv(fd, room.data(), room.size(), flags);
+        };
+        int got = 0;
+        if (loopTakes(room.size())) {
+            got = co_await loops_->submit(receive);
+        } else {
+            Operation op = receive(ring_);
+            (void)co_await op;
+            got = op.result();
+        }
+        if (got <= 0) {
+            if (got == -EINTR) continue;
+            close(got == 0 ? Error(Code::Unavailable, "the other side closed the connection") : kernelError(got));
             break;
         }
-        if (parser_.wantsAll()) listener_.transferred(*this, began, static_cast<std::size_t>(op.result()));
-        const auto ok = parser_.arrived(static_cast<std::size_t>(op.result()), *this);
+        if (parser_.wantsAll()) listener_.transferred(*this, began, static_cast<std::size_t>(got));
+        const auto ok = parser_.arrived(static_cast<std::size_t>(got), *this);
         if (!ok) close(ok.error());
     }
     while (sending_) {
@@ -180,25 +190,36 @@ void Connection::prepare() {
     sendRest();
 }
 
+bool Connection::toLend(std::size_t vector) const {
+    return vector < vectors_.size() && leaving_.pieces[vector].lent && vectors_[vector].iov_len > kCopiedPayload;
+}
+
 void Connection::sendRest() {
-    const auto toLend = [&](std::size_t i) {
-        return i < vectors_.size() && leaving_.pieces[i].lent && vectors_[i].iov_len > kCopiedPayload;
-    };
-    const iovec first = vectors_[firstVector_];
-    if (toLend(firstVector_))
-        if (const std::size_t n = lendToLocalPeer(fd_, {static_cast<u8*>(first.iov_base), first.iov_len}))
-            return complete(static_cast<int>(n));
+    if (toLend(firstVector_)) return lendNext();
+    std::size_t end = firstVector_, bytes = 0;
+    while (end < std::min(vectors_.size(), firstVector_ + kVectorsPerCall) && !toLend(end)) bytes += vectors_[end++].iov_len;
+    header_.msg_iov = &vectors_[firstVector_];
+    header_.msg_iovlen = end - firstVector_;
+    const int flags = MSG_NOSIGNAL | MSG_WAITALL | (toLend(end) ? MSG_MORE : 0);
+    const auto send = [fd = fd_, header = &header_, flags](Ring& ring) { return ring.sendmsg(fd, header, flags); };
+    if (loopTakes(bytes)) return loops_->submit(send, [this](int result) { complete(result); });
     io_uring_sqe* e = ring_.entry();
-    if (toLend(firstVector_)) { // the socket is full or broken: a short copy waits for it, or gets the error
-        io_uring_prep_send(e, fd_, first.iov_base, kCopiedPayload, MSG_NOSIGNAL | MSG_WAITALL);
-    } else {
-        std::size_t end = firstVector_;
-        while (end < std::min(vectors_.size(), firstVector_ + kVectorsPerCall) && !toLend(end)) end++;
-        header_.msg_iov = &vectors_[firstVector_];
-        header_.msg_iovlen = end - firstVector_;
-        io_uring_prep_sendmsg(e, fd_, &header_, MSG_NOSIGNAL | MSG_WAITALL | (toLend(end) ? MSG_MORE : 0));
-    }
+    io_uring_prep_sendmsg(e, fd_, &header_, static_cast<unsigned>(flags));
     io_uring_sqe_set_data(e, static_cast<Completion*>(this));
+}
+
+void Connection::lendNext() {
+    const std::span<const u8> bytes(static_cast<u8*>(vectors_[firstVector_].iov_base), vectors_[firstVector_].iov_len);
+    const auto lent = [this, bytes](std::size_t taken) {
+        if (taken > 0) return complete(static_cast<int>(taken));
+        io_uring_sqe* e = ring_.entry(); // the socket is full or broken: a short copy waits for it, or gets the error
+        io_uring_prep_send(e, fd_, bytes.data(), kCopiedPayload, MSG_NOSIGNAL | MSG_WAITALL);
+        io_uring_sqe_set_data(e, static_cast<Completion*>(this));
+    };
+    if (!loopTakes(bytes.size())) return lent(lendToLocalPeer(fd_, bytes));
+    loops_->post([&main = ring_, fd = fd_, bytes, lent](Ring&) {
+        main.post([lent, taken = lendToLocalPeer(fd, bytes)] { lent(taken); });
+    });
 }
 
 void Connection::complete(int result) {

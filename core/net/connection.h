@@ -3,12 +3,13 @@
 // Sending never waits: frames are queued, and what was queued in one turn of the ring leaves in one
 // sendmsg. Small bodies are copied together, and large ones are sent from where they are. payloads.h says how payloads travel.
 // run() receives until either side closes. Used by Server and Pool; a shared_ptr because replies and
-// the kernel may outlive its owner's interest. Thread-safety: none.
+// the kernel may outlive its owner's interest. With Loops, one of them makes each large copy into or out of the socket.
+// Thread-safety: none.
 #pragma once
 
 #include <memory>
 #include <vector>
-#include "core/async/ring.h"
+#include "core/async/loops.h"
 #include "core/async/sync.h"
 #include "core/net/handshake.h"
 #include "core/net/payloads.h"
@@ -35,8 +36,8 @@ public:
     protected:
         ~Listener() = default;
     };
-    // Takes the fd. `listener` outlives run(). `all`: shared with the other connections of a server.
-    Connection(Ring& ring, int fd, Peer peer, Listener& listener, std::shared_ptr<Unsent> all = {});
+    // Takes the fd. `listener` and `loops` outlive run(). `all`: shared with the other connections of a server.
+    Connection(Ring& ring, int fd, Peer peer, Listener& listener, Loops* loops = nullptr, std::shared_ptr<Unsent> all = {});
     ~Connection();
 
     // Receives until the end; then nothing of it is under way and the fd is closed. The Error says why it
@@ -92,7 +93,10 @@ private:
     Result<> received(const FrameHeader& header, Message&& message) override;
     void prepare() override;            // hands the filled batch to the kernel
     void complete(int result) override; // of a sendmsg
+    bool toLend(std::size_t vector) const;
     void sendRest();
+    void lendNext();
+    bool loopTakes(std::size_t bytes) const { return loops_ && loops_->takes(bytes); }
     void setQueued(std::size_t bytes);
     bool paused() const override {
         return open_ && (outstanding_ >= kMaxOutstanding || held_ >= kMaxHeldBytes || full() || (all_ && all_->tooMuch(queued_)));
@@ -103,6 +107,7 @@ private:
     const bool loopback_;
     Peer peer_;
     Listener& listener_;
+    Loops* const loops_;
     bool open_ = true, running_ = false, sending_ = false, soon_ = false;
     Error why_;
     std::size_t outstanding_ = 0, held_ = 0;

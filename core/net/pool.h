@@ -28,6 +28,7 @@ struct PoolOptions {
     u64 connect_ns = 3 * kSecond;
     u64 idle_ns = 2 * kMinute; // 0: for ever
     Protocols protocols{};
+    Loops* loops = nullptr; // for large copies; they outlive the pool
 };
 
 class Pool final : public Transport {

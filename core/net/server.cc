@@ -131,7 +131,7 @@ Task<> Server::serve(int fd, Address from) {
     }
     peer->connection = ++connections;
     Connection::Listener& listener = *this;
-    const auto connection = std::make_shared<Connection>(ring_, fd, *peer, listener, unsent_);
+    const auto connection = std::make_shared<Connection>(ring_, fd, *peer, listener, options_.loops, unsent_);
     connections_[peer->connection] = connection;
     const Error why = co_await connection->run();
     if (why.code != Code::Unavailable && often.allow())

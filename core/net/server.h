@@ -62,6 +62,7 @@ struct ServerOptions {
     u64 handshake_ns = kHandshakeLimit;
     std::size_t unsent_bytes = kMostUnsentOfAll; // of all connections
     Protocols protocols{};
+    Loops* loops = nullptr; // for large copies; they outlive the server
 };
 
 class Server final : Connection::Listener {

@@ -10,8 +10,8 @@ namespace skua::fuse {
 
 namespace {
 // Of directories and symlinks. open() checks only the last name of a path (names.h), so the kernel must ask for the others often,
-// even if a watch has silently stopped.
-constexpr double kPathTimeout = 0.1;
+// even if a watch has silently stopped. A shard leases a directory only after others have left it alone for two seconds.
+constexpr double kPathTimeout = 0.1, kWatchedPathTimeout = 1;
 constexpr u64 kSizeSinksIn = 100 * kMillisecond;
 constexpr u64 kBetweenFollows = 10 * kMillisecond;
 constexpr std::size_t kMostToExpire = 1'000'000; // further names expire by themselves
@@ -40,10 +40,13 @@ double Caches::attributeTimeout(Node& node) {
 
 double Caches::nameTimeout(const Node& node) const {
     const MountOptions& options = mount_.options;
-    if (node.directory() || S_ISLNK(node.attributes.mode)) return std::min(options.entry_timeout, kPathTimeout);
     // Nodes remembers only a few names of a file with many links.
-    const bool watched = expireNames && node.attributes.nlink == 1 && mount_.client.metadata.watches().alive(node.dir.shard());
-    return watched ? options.watched_entry_timeout : options.entry_timeout;
+    const bool one_name = node.directory() || node.attributes.nlink == 1;
+    const bool watched = expireNames && one_name && mount_.client.metadata.watches().alive(node.dir.shard());
+    const double seconds = watched ? options.watched_entry_timeout : options.entry_timeout;
+    if (!node.directory() && !S_ISLNK(node.attributes.mode)) return seconds;
+    const double age = static_cast<double>(mount_.clock.now().value - node.heardAt) / kSecond; // a listing may be read slowly
+    return std::min(seconds, watched ? std::max(kPathTimeout, kWatchedPathTimeout - age) : kPathTimeout);
 }
 
 void Caches::forgetAttributes(Node& node) {

@@ -18,7 +18,8 @@ constexpr std::size_t kHeaderPage = 4096;
 constexpr std::size_t kDeviceHeader = sizeof(fuse_in_header) + sizeof(fuse_write_in);
 constexpr int kReadsAtOnce = 16; // from /dev/fuse, then the ring's other guests have a turn
 
-thread_local Queue::Asked being; // given to libfuse
+thread_local Queue::Asked being;                            // given to libfuse
+thread_local const std::vector<Buffer>* replying = nullptr; // during replyWith()
 
 template <class In>
 const In& bodyOf(const std::byte* at) {
@@ -51,12 +52,14 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
 //   Waiting ─prepare()─> Lent ─complete(0)──> Handling ─reply()─> Waiting     over io_uring
 //      `──────────────────┴───complete(<0)──> Gone, or Idle if it could not be registered
 //   Idle ─readDevice()─> Handling ─reply()─> Idle                             over /dev/fuse
+//   Handling ─commitOnLoop()─> Lent;  Handling ─writeOnLoop()─> Writing ─> Idle    for large requests
 struct Queue::Entry final : Completion {
-    enum class State { Waiting, Lent, Idle, Handling, Gone };
+    enum class State { Waiting, Lent, Idle, Handling, Writing, Gone };
 
     Entry(Queue& q, EntryHeader& h, std::byte* memory, State s) : queue(q), header(h), payload(memory + kHeaderPage), state(s) {}
 
-    void lend(io_uring_sqe* sqe) {
+    // On any thread.
+    void describe(io_uring_sqe* sqe, Completion& then) const {
         std::memset(static_cast<void*>(sqe), 0, 2 * sizeof *sqe); // liburing leaves alone what an operation does not use
         io_uring_prep_rw(IORING_OP_URING_CMD, sqe, queue.session_.device_, nullptr, 0, 0);
         CommandArgs args{};
@@ -70,7 +73,10 @@ struct Queue::Entry final : Completion {
             sqe->addr = reinterpret_cast<u64>(buffers);
             sqe->len = std::size(buffers);
         }
-        io_uring_sqe_set_data(sqe, static_cast<Completion*>(this));
+        io_uring_sqe_set_data(sqe, &then);
+    }
+
+    void lent() {
         state = State::Lent;
         queue.lent_++;
     }
@@ -155,30 +161,57 @@ struct Queue::Entry final : Completion {
         auto& out = *static_cast<fuse_out_header*>(iov[0].iov_base);
         const auto size = static_cast<ssize_t>(out.len);
         out.unique = kernelUnique;
-        measure(out, iov, count);
+        const u64 bytes = bytesMoved(out, iov, count);
+        Session& session = queue.session_;
+        session.metrics_.answered(opcode, session.ring_.now().value - begun, -out.error, bytes);
+        const bool large = (replying || opcode == FUSE_WRITE) && !queue.ended_ && session.loops_.takes(bytes);
         if (!registered) {
-            const ssize_t n = ::writev(queue.session_.device_, iov, count);
+            if (large && replying) return writeOnLoop(out, *replying), size;
+            const ssize_t n = ::writev(session.device_, iov, count);
             release();
             return n;
         }
+        CHECK(out.len - sizeof out <= session.payload_);
         std::memcpy(header.inOut, &out, sizeof out);
-        std::size_t at = 0;
-        for (int i = 1; i < count; i++) {
-            const iovec& part = iov[i];
-            CHECK(at + part.iov_len <= queue.session_.payload_);
-            if (part.iov_len > 0 && part.iov_base != payload + at) std::memmove(payload + at, part.iov_base, part.iov_len);
-            at += part.iov_len;
-        }
-        header.info.payloadSize = static_cast<u32>(at);
-        release();
+        header.info.payloadSize = static_cast<u32>(out.len - sizeof out);
+        if (large && replying) return commitOnLoop(*replying), size;
+        std::byte* at = payload;
+        for (int i = 1; i < count; at += iov[i++].iov_len)
+            if (iov[i].iov_len > 0 && iov[i].iov_base != at) std::memmove(at, iov[i].iov_base, iov[i].iov_len);
+        if (large) commitOnLoop({});
+        else release();
         return size;
     }
 
-    void measure(const fuse_out_header& out, const iovec* iov, int count) const {
-        u64 bytes = out.len - sizeof out;
+    // `parts` are still to be copied into the payload. The main loop releases them, because it keeps their account.
+    void commitOnLoop(std::vector<Buffer> parts) {
+        queue.handled_--;
+        lent();
+        queue.session_.loops_.post([this, parts = std::move(parts)](Ring& ring) mutable {
+            std::byte* at = payload;
+            for (const Buffer& part : parts) {
+                if (!part.empty()) std::memcpy(at, part.data(), part.size());
+                at += part.size();
+            }
+            describe(ring.entry(), relay);
+            if (!parts.empty()) queue.session_.ring_.post([released = std::move(parts)] {});
+        });
+    }
+
+    void writeOnLoop(fuse_out_header out, std::vector<Buffer> parts) {
+        state = State::Writing;
+        queue.session_.loops_.post([this, out, parts = std::move(parts)](Ring&) mutable {
+            std::vector<iovec> all{{&out, sizeof out}};
+            for (const Buffer& part : parts) all.push_back({part.data(), part.size()});
+            (void)!::writev(queue.session_.device_, all.data(), static_cast<int>(all.size())); // refused: the caller has gone
+            queue.session_.ring_.post([this, released = std::move(parts)] { release(); });
+        });
+    }
+
+    u64 bytesMoved(const fuse_out_header& out, const iovec* iov, int count) const {
         if (opcode == FUSE_WRITE && count > 1 && iov[1].iov_len >= sizeof(fuse_write_out))
-            bytes = static_cast<const fuse_write_out*>(iov[1].iov_base)->size;
-        queue.session_.metrics_.answered(opcode, queue.session_.ring_.now().value - begun, -out.error, bytes);
+            return static_cast<const fuse_write_out*>(iov[1].iov_base)->size;
+        return out.len - sizeof out;
     }
 
     void release() {
@@ -199,6 +232,14 @@ struct Queue::Entry final : Completion {
     u64 commitId = 0, kernelUnique = 0;
     u64 begun = 0; // when it came
     u32 opcode = 0;
+    // Passes a completion from one of the Loops to the main loop.
+    struct Relay final : Completion {
+        explicit Relay(Entry& e) : entry(e) {}
+        void complete(int result) override {
+            entry.queue.session_.ring_.post([&e = entry, result] { e.complete(result); });
+        }
+        Entry& entry;
+    } relay{*this};
     iovec buffers[2] = {{&header, sizeof header}, {payload, queue.session_.payload_}};
 };
 
@@ -234,7 +275,8 @@ void Queue::prepare() {
     for (; !ended_ && said < toLend_.size(); said++) {
         io_uring_sqe* sqe = io_uring_get_sqe(&session_.ring_.raw());
         if (!sqe) break;
-        toLend_[said]->lend(sqe);
+        toLend_[said]->describe(sqe, *toLend_[said]);
+        toLend_[said]->lent();
     }
     toLend_.erase(toLend_.begin(), toLend_.begin() + static_cast<std::ptrdiff_t>(said));
     if (ended_) return;
@@ -301,6 +343,13 @@ void Queue::checkFinished() {
 }
 
 const Queue::Asked& Queue::asked() { return being; }
+
+int Queue::replyWith(const std::vector<Buffer>& buffers, const std::function<int()>& reply) {
+    replying = &buffers;
+    const int result = reply();
+    replying = nullptr;
+    return result;
+}
 
 ssize_t Queue::reply(u64 unique, iovec* iov, int count) { return Entry::of(unique).reply(iov, count); }
 

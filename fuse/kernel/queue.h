@@ -4,13 +4,18 @@
 //   ... ring.run() ...                  until queue.finished()
 //
 // All queues of a session share one ring (made with sqe128) and its thread: a request is handled there and
-// answered there, then or any time later. Until then its names and WRITE's bytes stay where they are. It
-// neither allocates nor submits while it serves.
+// answered there, then or any time later. Until then its names and WRITE's bytes stay where they are.
+//
+// The kernel copies a reply, and the entry's next request, on the thread that submits that reply. So the answer to a large READ
+// or WRITE is submitted by one of the Loops, and any other answer by the main loop. Streams then keep their entries on the Loops,
+// and small requests do not pay for a change of thread. Over /dev/fuse, the Loops write large replies, and the main loop reads
+// all requests.
 #pragma once
 
 #include <list>
 #include <memory>
 #include <vector>
+#include "core/async/buffer.h"
 #include "core/async/ring.h"
 #include "fuse/kernel/abi.h"
 
@@ -39,6 +44,8 @@ public:
         bool statx = false;            // GETATTR, to be answered with an abi::StatxOut
     };
     static const Asked& asked();
+    // Calls `reply`, which answers a READ with just these buffers. They must not change, and may be held beyond the call.
+    static int replyWith(const std::vector<Buffer>& buffers, const std::function<int()>& reply);
 
 private:
     friend Session;

@@ -107,7 +107,7 @@ bool Request::buffers(const std::vector<Buffer>& buffers) {
     std::vector<iovec> parts;
     parts.reserve(buffers.size());
     for (const Buffer& b : buffers) parts.push_back({b.data(), b.size()});
-    return fuse_reply_iov(req, parts.data(), static_cast<int>(parts.size())) == 0;
+    return Queue::replyWith(buffers, [&] { return fuse_reply_iov(req, parts.data(), static_cast<int>(parts.size())); }) == 0;
 }
 bool Request::link(const std::string& target) { return reply(take(), fuse_reply_readlink, target.c_str()); }
 bool Request::space(const struct statvfs& space) { return reply(take(), fuse_reply_statfs, &space); }

@@ -40,9 +40,9 @@ Error systemError(const char* what) { return Error(Code::Io, std::string(what) +
 
 } // namespace
 
-Result<std::unique_ptr<Session>> Session::make(Ring& ring, fuse_args& args, const fuse_lowlevel_ops& ops, void* user,
-                                               const std::string& mountpoint, SessionOptions options) {
-    std::unique_ptr<Session> session(new Session(ring, user, mountpoint, options));
+Result<std::unique_ptr<Session>> Session::make(Ring& ring, Loops& loops, fuse_args& args, const fuse_lowlevel_ops& ops,
+                                               void* user, const std::string& mountpoint, SessionOptions options) {
+    std::unique_ptr<Session> session(new Session(ring, loops, user, mountpoint, options));
     TRY_OK(session->mount(args, ops));
     TRY_OK(session->init());
     // No request comes before every queue has been prepared and submitted once.

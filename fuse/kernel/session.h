@@ -6,7 +6,7 @@
 //          ── all else of CPU 1 ──────── Queue 1 ────┘     fuse_reply_*() ─ custom writev ─ back there
 //
 // Where the kernel does not offer io_uring, one queue reads all of it from /dev/fuse instead; the file
-// system cannot tell. One thread: that of the ring, which has no other work than this and the client's.
+// system cannot tell. Requests are handled on the thread of the ring. The Loops make large copies (queue.h).
 #pragma once
 
 #ifndef FUSE_USE_VERSION
@@ -17,7 +17,7 @@
 #include <memory>
 #include <string>
 #include <vector>
-#include "core/async/sync.h"
+#include "core/async/loops.h"
 #include "core/base/result.h"
 #include "fuse/kernel/queue.h"
 #include "fuse/metrics.h"
@@ -36,9 +36,9 @@ struct SessionOptions {
 class Session {
 public:
     // Mounts, and answers INIT. `user` is what fuse_req_userdata() gives to the operations. Serves as soon as
-    // the ring runs. The Error says what to do.
-    static Result<std::unique_ptr<Session>> make(Ring& ring, fuse_args& args, const fuse_lowlevel_ops& ops, void* user,
-                                                 const std::string& mountpoint, SessionOptions options);
+    // the ring runs. The rings of `loops` need sqe128, too. The Error says what to do.
+    static Result<std::unique_ptr<Session>> make(Ring& ring, Loops& loops, fuse_args& args, const fuse_lowlevel_ops& ops,
+                                                 void* user, const std::string& mountpoint, SessionOptions options);
     // After finished(). Unmounts if that has not happened.
     ~Session();
     Session(const Session&) = delete;
@@ -79,8 +79,8 @@ public:
 
 private:
     friend Queue;
-    Session(Ring& ring, void* user, std::string mountpoint, SessionOptions options)
-        : ring_(ring), user_(user), mountpoint_(std::move(mountpoint)), options_(options) {}
+    Session(Ring& ring, Loops& loops, void* user, std::string mountpoint, SessionOptions options)
+        : ring_(ring), loops_(loops), user_(user), mountpoint_(std::move(mountpoint)), options_(options) {}
     Result<> mount(fuse_args& args, const fuse_lowlevel_ops& ops);
     Result<> init();
     static ssize_t writeReply(int, iovec* iov, int count, void* self);
@@ -90,6 +90,7 @@ private:
     void queueFinished();
 
     Ring& ring_;
+    Loops& loops_;
     void* const user_;
     const std::string mountpoint_;
     std::string number_;

@@ -12,11 +12,11 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "writes", "sim"]
+PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "names", "writes", "loops", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
-import large_files, main_figures, repair, small_files, small_writes
+import large_files, loops, main_figures, old_names, repair, small_files, small_writes
 from harness import BUILD, Cluster, ROOT, can_mount, run, wait_for
 
 ROUNDS = 1 if args.quick else 5
@@ -300,6 +300,10 @@ def main():
         repair.bench(record, raw_disk, args.quick)
     if "small" in only:
         small_files.bench(record, args.quick)
+    if "names" in only:
+        old_names.bench(record, args.quick)
+    if "loops" in only:
+        loops.bench(record, args.quick)
     if "writes" in only:
         small_writes.bench(record, args.quick)
     if "sim" in only:

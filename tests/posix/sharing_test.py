@@ -5,7 +5,7 @@ from pathlib import Path
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from groups import healthy, leader
-from harness import LONG, Cluster, driver, main, promise, run, slow, wait_for
+from harness import LONG, Cluster, Skip, driver, main, promise, run, slow, wait_for
 from twins import Twins, differences, tree
 
 LONG_CACHES = ("attr_timeout=600", "entry_timeout=600")     # only a notice can end them in time
@@ -274,6 +274,23 @@ def finishes(call, seconds):
     thread.start()
     thread.join(seconds)
     return bool(results)
+
+
+@promise
+def names_of_directories_are_used_without_the_shard_for_one_second_at_most():
+    if not EXPIRES_NAMES:
+        raise Skip("it needs Linux 6.5")
+    with cluster() as c:
+        c.skua("mkdir", "-p", "/top/a/b/c/d")
+        deep = top(c) / "a/b/c/d"
+
+        def found_without_the_shard(after_s):
+            deep.stat()
+            with stopped(c.pid("shard-0")):
+                time.sleep(after_s)
+                return finishes(deep.stat, 0.3)
+        wait_for(lambda: found_without_the_shard(0.15), 20, "a stat that asks nobody")
+        assert not found_without_the_shard(1.1)
 
 
 def existing(c, *names):

@@ -112,7 +112,7 @@ Task<Result<Pages>> SlotReader::gather(const Request& request, ReadPlan plan, Ex
         (void)co_await loaded;
         if (part->trouble.code != Code::Ok) co_return part->trouble;
     }
-    co_return serve(request, plan, parts, *sums);
+    co_return co_await serve(request, plan, parts, *sums);
 }
 
 // The extents follow one another in the slot.
@@ -154,13 +154,13 @@ Task<Result<>> SlotReader::fill(const Request& request, const Extents& extents, 
     co_return co_await files_.read(**file, std::move(into), at);
 }
 
-Result<Pages> SlotReader::serve(const Request& request, const ReadPlan& plan, const Extents& parts, Extent& sums) {
+Task<Result<Pages>> SlotReader::serve(const Request& request, const ReadPlan& plan, const Extents& parts, Extent& sums) {
     const u32 first_page = request.offset / kPage, to = request.offset + request.length;
     const auto own_sums = sumsIn(sums).subspan(first_page, request.length / kPage);
     Pages pages{plan.cached ? assemble(request, parts) : parts.front()->bytes, {own_sums.begin(), own_sums.end()}};
     const auto wrong = [&] { return firstBadPage(request.id, first_page, pages.data.data(), pages.sums) != pages.sums.size(); };
     // The caller will notice wrong pages. It would not notice that right ones belong to another version of the block.
-    if (sums.doubtful && !wrong()) return Error(Code::Io, nameOf(request.id) + ": its sums are damaged");
+    if (sums.doubtful && !wrong()) co_return Error(Code::Io, nameOf(request.id) + ": its sums are damaged");
     bool again = plan.again;
     for (const ExtentPtr& part : parts) {
         const bool repeated = part->served_to > std::max(request.offset, part->from);
@@ -169,9 +169,12 @@ Result<Pages> SlotReader::serve(const Request& request, const ReadPlan& plan, co
         again = again || repeated;
     }
     cache_.touch(sums, again);
-    if (!again || !wrong()) return pages;
+    bool damaged = false;
+    std::function<void()> check = [&] { damaged = wrong(); };
+    if (again) co_await computeOn(options_.loops, request.length, std::move(check));
+    if (!damaged) co_return pages;
     cache_.forget(request.id);
-    return Error(Code::Io, nameOf(request.id) + " is wrong in the cache");
+    co_return Error(Code::Io, nameOf(request.id) + " is wrong in the cache");
 }
 
 } // namespace skua::blocks

@@ -55,7 +55,7 @@ private:
     Task<Result<Pages>> gather(const Request& request, ReadPlan plan, ExtentPtr sums);
     Task<> fetch(const Request& request, Extents extents, bool for_cache);
     Task<Result<>> fill(const Request& request, const Extents& extents, bool for_cache);
-    Result<Pages> serve(const Request& request, const ReadPlan& plan, const Extents& parts, Extent& sums);
+    Task<Result<Pages>> serve(const Request& request, const ReadPlan& plan, const Extents& parts, Extent& sums);
 
     SegmentFiles& files_;
     const Catalog& catalog_;

@@ -68,7 +68,24 @@ Task<Result<bool>> BlockWriter::open(BlockId id, u32 most, u64 owner) {
     co_return false;
 }
 
+// The full pieces of a block go to one loop, so that they reach the disk in their order.
+Task<std::size_t> BlockWriter::firstBad(const BlockId& id, u32 offset, const Buffer& data, const std::vector<u64>& sums) {
+    std::size_t bad = 0;
+    std::function<void()> check = [&] {
+        if (data.size() == sums.size() * kPage) bad = firstBadPage(id, offset / kPage, data.data(), sums);
+    };
+    const u64 key = IdHash()(id);
+    co_await computeOn(options_.loops, data.size(), std::move(check), key);
+    co_return bad;
+}
+
 Task<Result<>> BlockWriter::piece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums) {
+    const std::size_t bad = co_await firstBad(id, offset, data, sums);
+    co_return co_await takePiece(id, offset, std::move(data), std::move(sums), bad);
+}
+
+Task<Result<>> BlockWriter::takePiece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums, std::size_t bad) {
+    const u32 first = offset / kPage;
     if (catalog_.find(id)) co_return Ok{}; // finished before: FinishBlock compares
     const auto it = open_.find(id);
     if (it == open_.end() || !it->second->ready || it->second->finishing) co_return notOpen(id);
@@ -76,8 +93,7 @@ Task<Result<>> BlockWriter::piece(BlockId id, u32 offset, Buffer data, std::vect
     if (data.empty() || data.size() != sums.size() * kPage || data.size() > kMaxPiece || offset % kPage != 0 ||
         offset > w->most || data.size() > w->most - offset)
         co_return Error(Code::Invalid, nameOf(id) + ": a piece that does not lie in the block");
-    const u32 first = offset / kPage;
-    if (const std::size_t bad = firstBadPage(id, first, data.data(), sums); bad != sums.size())
+    if (bad != sums.size())
         co_return Error(Code::Corrupt, nameOf(id) + ": page " + std::to_string(first + bad) + " is not what its sum says");
     w->heard = ring_.now();
 
@@ -177,9 +193,11 @@ Task<Result<>> BlockWriter::makeDurable(WritingPtr w, BlockRow row) {
 Task<Result<Stored>> BlockWriter::write(BlockId id, u64 sum, Buffer data, std::vector<u64> sums, u64 owner) {
     const u32 length = static_cast<u32>(data.size());
     if (length == 0 || length > kMaxPiece) co_return Error(Code::Invalid, nameOf(id) + ": one piece has 1 byte to 1 MiB");
+    // Before the block is opened, because the same request may come again meanwhile and open it anew.
+    const std::size_t bad = co_await firstBad(id, 0, data, sums);
     CO_TRY(const bool whole, co_await open(id, length, owner));
     if (!whole) {
-        const auto taken = co_await piece(id, 0, std::move(data), std::move(sums));
+        const auto taken = co_await takePiece(id, 0, std::move(data), std::move(sums), bad);
         if (!taken) {
             drop(id);
             co_return taken.error();

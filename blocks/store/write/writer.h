@@ -65,6 +65,8 @@ private:
     };
     using WritingPtr = std::shared_ptr<Writing>;
 
+    Task<std::size_t> firstBad(const BlockId& id, u32 offset, const Buffer& data, const std::vector<u64>& sums);
+    Task<Result<>> takePiece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums, std::size_t bad);
     Task<Result<>> makeDurable(WritingPtr w, BlockRow row);
     void leave(WritingPtr w); // forget it; its room is free once nothing is under way
     Task<> giveBack(WritingPtr w);

@@ -50,6 +50,7 @@ struct ObservedClient {
     explicit ObservedClient(client::Process& process)
         : transport(process), client(process.ring(), transport, withNewId(process.client().options)) {
         client.coder = process.client().coder;
+        client.loops = process.client().loops;
     }
     static client::ClientOptions withNewId(client::ClientOptions options) {
         options.client = ClientId{randomFromKernel() | 1};

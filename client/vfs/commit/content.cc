@@ -140,7 +140,7 @@ Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const
     const bool no_base = noBase();
     const u64 kept = kept_;
     overlay_.each(offset, offset + length, [&](u64 from, u64 to, const Overlay::Extent* e, u64 in_extent) {
-        if (e) pieces.push_back(Piece{from, to, e->held() ? e->bytes.slice(in_extent, to - from) : Buffer(), e->source, false});
+        if (e) pieces.push_back(Piece{from, to, e->held() ? e->lend(in_extent, to - from) : Buffer(), e->source, false});
         else pieces.push_back(Piece{from, to, Buffer(), nullptr, !no_base && from < kept});
     });
     for (Piece& p : pieces) {
@@ -194,7 +194,7 @@ Task<Result<u64>> Content::seek(u64 offset, bool data) {
 
 // --- changing -----------------------------------------------------------------------------------------------
 
-Result<> Content::write(u64 offset, std::span<const u8> bytes, bool append, Wall now) {
+Result<> Content::write(u64 offset, std::span<const u8> bytes, bool append, Wall now, Buffer copy) {
     if (bytes.empty()) return Ok{};
     if (offset > kMaxFileSize || bytes.size() > kMaxFileSize - offset)
         return Error(Code::TooLarge, "a file has at most 2^60 bytes");
@@ -206,7 +206,7 @@ Result<> Content::write(u64 offset, std::span<const u8> bytes, bool append, Wall
     }
     if (stream_) stream_->touched(offset, end);
     changed(now);
-    auto written = overlay_.write(offset, bytes);
+    auto written = overlay_.write(offset, bytes, std::move(copy));
     // What was written before memory ran out counts only if the program hears of it; it does not.
     if (!written) return written;
     size_ = std::max(size_, end);
@@ -324,8 +324,8 @@ client::Edit Content::edit(Policy policy) const {
         }
         const u64 end = offset + e.length;
         const u64 place = appendFrom_ ? std::clamp(*appendFrom_, offset, end) : end;
-        if (place > offset) edit.pieces.push_back({offset, e.bytes.slice(0, place - offset)});
-        if (end > place) edit.append.push_back(e.bytes.slice(place - offset, end - place));
+        if (place > offset) edit.pieces.push_back({offset, e.lend(0, place - offset)});
+        if (end > place) edit.append.push_back(e.lend(place - offset, end - place));
     }
     return edit;
 }

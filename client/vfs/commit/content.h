@@ -50,7 +50,8 @@ public:
     Task<Result<u64>> seek(u64 offset, bool data);
 
     // --- changing: with the node's lock, the base known (or not needed) ------------------------------------
-    Result<> write(u64 offset, std::span<const u8> bytes, bool append, Wall now);
+    // `copy`: empty, or a buffer from Memory that begins with the same bytes.
+    Result<> write(u64 offset, std::span<const u8> bytes, bool append, Wall now, Buffer copy = {});
     void truncate(u64 size, Wall now);
     // Makes the file longer. Unlike truncate(), it cuts off nothing that another client adds before the commit.
     void grow(u64 size, Wall now);

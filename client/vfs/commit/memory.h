@@ -14,6 +14,8 @@ namespace skua::vfs {
 
 class Memory {
 public:
+    static constexpr std::size_t kPooled = 1u << 20; // buffers of this size are reused
+
     explicit Memory(u64 limit);
     // Not zeroed. NoSpace: no memory left, and none on disk; the detail says where.
     Result<Buffer> allocate(std::size_t size);

@@ -9,13 +9,35 @@ namespace {
 constexpr u64 kSmall = 4096, kLarge = 1u << 20;
 } // namespace
 
-Result<> Overlay::write(u64 offset, std::span<const u8> bytes) {
+Buffer Overlay::Extent::lend(u64 from, u64 size) const {
+    std::shared_ptr<Buffer> owner = lent.lock();
+    if (!owner) lent = owner = std::make_shared<Buffer>(bytes);
+    return Buffer(std::move(owner), bytes.slice(from, size).data(), size);
+}
+
+Result<> Overlay::write(u64 offset, std::span<const u8> bytes, Buffer copy) {
+    // Held bytes are overwritten in place, because a small rest of them would keep their whole buffer.
+    if (!copy.empty())
+        each(offset, offset + bytes.size(), [&](u64, u64, const Extent* e, u64) {
+            if (e && e->held()) copy = Buffer();
+        });
+    if (!copy.empty()) {
+        cutOut(offset, offset + bytes.size());
+        extents_[offset] = Extent{bytes.size(), std::move(copy), nullptr};
+        bytes_ += bytes.size();
+        return Ok{};
+    }
     while (!bytes.empty()) {
         auto it = extents_.upper_bound(offset);
         auto before = it == extents_.begin() ? extents_.end() : std::prev(it);
         // Into bytes that are ours already.
         if (before != extents_.end() && offset < before->first + before->second.length && before->second.held()) {
             Extent& e = before->second;
+            if (!e.lent.expired()) {
+                TRY(Buffer own, allocate_(e.length));
+                std::memcpy(own.data(), e.bytes.data(), e.length);
+                e = Extent{e.length, std::move(own), nullptr};
+            }
             const u64 at = offset - before->first, n = std::min<u64>(bytes.size(), e.length - at);
             std::memcpy(e.bytes.data() + at, bytes.data(), n);
             offset += n;

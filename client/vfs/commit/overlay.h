@@ -31,8 +31,11 @@ public:
     using Allocate = std::function<Result<Buffer>(std::size_t)>;
     struct Extent {
         u64 length = 0;
-        Buffer bytes;                     // may have room for more than `length`; empty: zeros, or sent
-        std::shared_ptr<Source> source{}; // sent
+        Buffer bytes;                         // may have room for more than `length`; empty: zeros, or sent
+        std::shared_ptr<Source> source{};     // sent
+        mutable std::weak_ptr<Buffer> lent{}; // alive while anybody has bytes from lend()
+        // Bytes that never change, so another thread may read them. The overlay's own thread must release them.
+        Buffer lend(u64 from, u64 size) const;
         bool held() const { return !bytes.empty(); }
         bool sent() const { return source != nullptr; }
         bool zero() const { return !held() && !sent(); }
@@ -40,7 +43,8 @@ public:
     explicit Overlay(Allocate allocate) : allocate_(std::move(allocate)) {}
 
     // NoSpace: nothing was changed beyond what was written before memory ran out.
-    Result<> write(u64 offset, std::span<const u8> bytes);
+    // `copy`: empty, or a buffer that begins with the same bytes, and that the overlay may keep.
+    Result<> write(u64 offset, std::span<const u8> bytes, Buffer copy = {});
     void zero(u64 offset, u64 length);
     // Nothing is left at or behind `size`.
     void truncate(u64 size);

@@ -86,8 +86,7 @@ Task<Result<std::vector<Buffer>>> Stream::read(u64 from, u64 to) {
     };
     std::vector<Piece> pieces;
     overlay_.each(from, to, [&](u64 begin, u64 end, const Overlay::Extent* e, u64 in_extent) {
-        pieces.push_back(
-            Piece{begin, end, e && e->held() ? e->bytes.slice(in_extent, end - begin) : Buffer(), e ? e->source : nullptr});
+        pieces.push_back(Piece{begin, end, e && e->held() ? e->lend(in_extent, end - begin) : Buffer(), e ? e->source : nullptr});
     });
     std::vector<Buffer> out;
     for (Piece& p : pieces) {
@@ -113,7 +112,7 @@ Task<> Stream::fill(u64 index, u64 bytes) {
     const auto got = co_await read(from, from + bytes);
     if (!got) span->cancel(); // finish() tries once more, and says so if it fails again
     if (span->filling())
-        for (const Buffer& b : *got) CHECK(span->writer->fill(b.span()) == b.size());
+        for (const Buffer& b : *got) CHECK(span->writer->fill(b) == b.size());
     co_return Ok{};
 }
 

@@ -37,6 +37,34 @@ TEST(Overlay, LaterWritesWin) {
     EXPECT_EQ(o.bytes(), 8u);
 }
 
+TEST(Overlay, BytesThatAreLentNeverChange) {
+    int allocations = 0;
+    Overlay o([&](std::size_t size) { return allocations++, allocate(size); });
+    ASSERT_TRUE(o.write(0, spanOf("abcdef")));
+    Buffer lent = o.extents().at(0).lend(1, 5);
+    o.zero(2, 1); // both halves are still lent
+    ASSERT_TRUE(o.write(1, spanOf("X")));
+    ASSERT_TRUE(o.write(4, spanOf("Y")));
+    EXPECT_EQ(lent.view(), "bcdef");
+    EXPECT_EQ(shown(o, 6), "aX.dYf");
+    lent = o.extents().at(0).lend(0, 2);
+    lent = Buffer();
+    allocations = 0;
+    ASSERT_TRUE(o.write(0, spanOf("Z")));
+    EXPECT_EQ(allocations, 0) << "bytes that were given back are changed in place";
+}
+
+TEST(Overlay, KeepsTheCallersCopyOnlyWhereItHoldsNothing) {
+    Overlay o(allocate);
+    const Buffer first = Buffer::copyOf("abcd??");
+    ASSERT_TRUE(o.write(0, spanOf("abcd"), first));
+    ASSERT_TRUE(o.write(1, spanOf("WXYZ"), Buffer::copyOf("WXYZ??")));
+    EXPECT_EQ(shown(o, 6), "aWXYZ-");
+    EXPECT_EQ(o.bytes(), 5u);
+    ASSERT_EQ(o.extents().size(), 1u) << "overlapping writes need no more memory than their bytes";
+    EXPECT_EQ(o.extents().at(0).bytes.data(), first.data());
+}
+
 TEST(Overlay, MemoryThatRunsOutIsAnError) {
     int left = 1;
     Overlay o([&](std::size_t size) -> Result<Buffer> {
