@@ -30,7 +30,9 @@ Task<Result<>> lookAtReadiness(Client& client, u64 disks, Readiness& seen) {
     u64 formatted = 0, up = 0, aside = 0;
     for (const auto& group : map.groups) formatted += group.formatted;
     for (const auto& [id, service] : client.cluster.services()) {
-        up += service.up && service.state == registry::DiskState::kUp;
+        // For its first seconds, a registry calls disks up whose server it has not heard from.
+        const bool heard = hintIfUp(client.cluster.serverHints(), service.server) != nullptr;
+        up += heard && service.up && service.state == registry::DiskState::kUp;
         if (service.state == registry::DiskState::kUp || (!service.up && service.state == registry::DiskState::kDead)) continue;
         aside++;
         seen.aside += (seen.aside.empty() ? "" : ", ") + std::to_string(id);
