@@ -311,6 +311,7 @@ int serveMount(Settings& settings) {
     SessionOptions how;
     how.io_uring = wanted.transport != MountOptions::Transport::kDevFuse;
     how.depth = wanted.depth;
+    how.zero_copy = wanted.zero_copy;
     auto session = Session::make(ring, (*process)->loops(), args, operations(), &mount, settings.mountpoint, how);
     fuse_opt_free_args(&args);
     if (!session) return fail(settings, session.error());
@@ -334,7 +335,8 @@ int serveMount(Settings& settings) {
     Guard guard((*session)->number());
     Control control(ring, mount, **session);
     if (settings.background) leaveCallersOutput();
-    log::info("mounted at={} transport={} version={}", settings.mountpoint, (*session)->transport(), kRelease);
+    log::info("mounted at={} transport={} zero_copy={} version={}", settings.mountpoint, (*session)->transport(),
+              (*session)->zeroCopy(), kRelease);
     tell(settings, std::string("ok transport=") + (*session)->transport());
     mount.startBackground();
     (*process)->client().services.setWaiting([&waiting](const std::string& missing) { waiting.disks(missing); });

@@ -1,5 +1,6 @@
 #include "fuse/kernel/queue.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
@@ -41,6 +42,13 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
     }
     return asked;
 }
+
+std::vector<Buffer> copiesOf(const iovec* parts, int count) {
+    std::vector<Buffer> copies;
+    for (const iovec& part : std::span(parts, static_cast<std::size_t>(count)))
+        if (part.iov_len > 0) copies.push_back(Buffer::copyOf({static_cast<const char*>(part.iov_base), part.iov_len}));
+    return copies;
+}
 } // namespace
 
 // One request's buffers: the kernel's header, and in memory a page and the payload behind it:
@@ -56,7 +64,10 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
 struct Queue::Entry final : Completion {
     enum class State { Waiting, Lent, Idle, Handling, Writing, Gone };
 
-    Entry(Queue& q, EntryHeader& h, std::byte* memory, State s) : queue(q), header(h), payload(memory + kHeaderPage), state(s) {}
+    Entry(Queue& q, EntryHeader& h, std::byte* memory, State s, u16 n)
+        : queue(q), header(h), payload(memory + kHeaderPage), slot(n), state(s) {
+        if (queue.pool_) buffers[1] = {};
+    }
 
     // On any thread.
     void describe(io_uring_sqe* sqe, Completion& then) const {
@@ -65,6 +76,7 @@ struct Queue::Entry final : Completion {
         CommandArgs args{};
         args.commitId = commitId;
         args.queue = queue.number_;
+        if (queue.pool_ && !registered) args.poolOrSlot = slot;
         std::memcpy(reinterpret_cast<std::byte*>(sqe) + offsetof(io_uring_sqe, cmd), &args, sizeof args);
         if (registered) {
             sqe->cmd_op = kCommitAndFetch;
@@ -106,8 +118,13 @@ struct Queue::Entry final : Completion {
         std::byte* at = payload - operation - sizeof in;
         std::memcpy(at, &in, sizeof in);
         std::memcpy(at + sizeof in, header.operation, operation);
+        if (queue.pool_ && in.opcode != FUSE_WRITE) std::memcpy(payload, kernelPayload(), header.info.payloadSize);
         dispatch(at, in.len);
     }
+
+    // Where the kernel has put the request's payload, and looks for that of the reply.
+    std::byte* kernelPayload() const { return queue.pool_ ? queue.pool_ + header.info.inPool : payload; }
+    bool zeroCopy() const { return queue.pool_ && (header.info.flags & kZeroCopyRequest); }
 
     // False: nothing more to read now.
     bool readDevice() {
@@ -134,7 +151,10 @@ struct Queue::Entry final : Completion {
         }
         in.unique = tag();
         being = askedOf(in, at + sizeof in);
+        if (registered && queue.pool_ && in.opcode == FUSE_WRITE) being.written = reinterpret_cast<const char*>(kernelPayload());
         opcode = in.opcode;
+        // Zero-copy would hide the bytes of a WRITE from the driver, so it is only for files that are open for reading.
+        opensToRead = opcode == FUSE_OPEN && (bodyOf<fuse_open_in>(at + sizeof in).flags & O_ACCMODE) == O_RDONLY;
         begun = queue.session_.ring_.now().value;
         const bool answered = in.opcode != FUSE_FORGET && in.opcode != FUSE_BATCH_FORGET;
         feed(at, size);
@@ -174,28 +194,64 @@ struct Queue::Entry final : Completion {
         CHECK(out.len - sizeof out <= session.payload_);
         std::memcpy(header.inOut, &out, sizeof out);
         header.info.payloadSize = static_cast<u32>(out.len - sizeof out);
-        if (large && replying) return commitOnLoop(*replying), size;
-        std::byte* at = payload;
+        if (zeroCopy()) return answerInPages(replying ? *replying : copiesOf(iov + 1, count - 1), large), size;
+        if (large && replying) return commitOnLoop(*replying, session.loopTurns_++), size;
+        if (opensToRead && out.error == 0 && session.zeroCopy())
+            static_cast<fuse_open_out*>(iov[1].iov_base)->open_flags |= kZeroCopyFile;
+        std::byte* at = kernelPayload();
         for (int i = 1; i < count; at += iov[i++].iov_len)
             if (iov[i].iov_len > 0 && iov[i].iov_base != at) std::memmove(at, iov[i].iov_base, iov[i].iov_len);
-        if (large) commitOnLoop({});
+        if (large) commitOnLoop({}, session.loopTurns_++);
         else release();
         return size;
     }
 
-    // `parts` are still to be copied into the payload. The main loop releases them, because it keeps their account.
-    void commitOnLoop(std::vector<Buffer> parts) {
+    // On the thread of the ring that has fetched the request.
+    void fillPages(Ring& ring, const std::vector<Buffer>& parts) {
+        if (ZeroCopy::fill(ring, slot, parts)) return;
+        const fuse_out_header failed{sizeof failed, -EIO, kernelUnique};
+        std::memcpy(header.inOut, &failed, sizeof failed);
+        header.info.payloadSize = 0;
+    }
+
+    void answerInPages(std::vector<Buffer> parts, bool large) {
+        Session& session = queue.session_;
+        if (loop && large) return commitOnLoop(std::move(parts), *loop);
+        if (loop) {
+            state = State::Writing;
+            auto fill = [this, parts = std::move(parts)](Ring& ring) mutable {
+                fillPages(ring, parts);
+                ZeroCopy::clear(ring, slot);
+                queue.session_.ring_.post([this, released = std::move(parts)] { release(); });
+            };
+            return session.loops_.post(std::move(fill), loop);
+        }
+        fillPages(session.ring_, parts);
+        if (!large) return release();
+        ZeroCopy::clear(session.ring_, slot);
+        commitOnLoop({}, session.loopTurns_++);
+    }
+
+    // `parts` are still to be copied. The main loop releases them, because it keeps their account.
+    void commitOnLoop(std::vector<Buffer> parts, u64 key) {
         queue.handled_--;
         lent();
-        queue.session_.loops_.post([this, parts = std::move(parts)](Ring& ring) mutable {
-            std::byte* at = payload;
-            for (const Buffer& part : parts) {
-                if (!part.empty()) std::memcpy(at, part.data(), part.size());
-                at += part.size();
-            }
+        loop = key;
+        auto commit = [this, parts = std::move(parts)](Ring& ring) mutable {
+            if (zeroCopy()) fillPages(ring, parts);
+            else copyToPayload(parts);
             describe(ring.entry(), relay);
             if (!parts.empty()) queue.session_.ring_.post([released = std::move(parts)] {});
-        });
+        };
+        queue.session_.loops_.post(std::move(commit), key);
+    }
+
+    void copyToPayload(const std::vector<Buffer>& parts) const {
+        std::byte* at = kernelPayload();
+        for (const Buffer& part : parts) {
+            if (!part.empty()) std::memcpy(at, part.data(), part.size());
+            at += part.size();
+        }
     }
 
     void writeOnLoop(fuse_out_header out, std::vector<Buffer> parts) {
@@ -216,6 +272,7 @@ struct Queue::Entry final : Completion {
 
     void release() {
         queue.handled_--;
+        loop.reset();
         state = registered ? State::Waiting : State::Idle;
         (registered ? queue.toLend_ : queue.idle_).push_back(this);
         queue.checkFinished();
@@ -227,8 +284,10 @@ struct Queue::Entry final : Completion {
     Queue& queue;
     EntryHeader& header;
     std::byte* const payload;
+    const u16 slot;          // in the buffer tables, for zero-copy
+    std::optional<u64> loop; // the key of the loop that fetches its request; none: the main loop
     State state;
-    bool registered = false;
+    bool registered = false, opensToRead = false;
     u64 commitId = 0, kernelUnique = 0;
     u64 begun = 0; // when it came
     u32 opcode = 0;
@@ -243,7 +302,7 @@ struct Queue::Entry final : Completion {
     iovec buffers[2] = {{&header, sizeof header}, {payload, queue.session_.payload_}};
 };
 
-Queue::Queue(Session& session, u16 number) : session_(session), number_(number) {
+Queue::Queue(Session& session, u16 number) : session_(session), number_(number), pool_(session.zeroCopy_.poolOf(number)) {
     const bool uring = session.overIoUring_;
     // Over io_uring, queue 0 reads besides what still comes by /dev/fuse: it needs one more buffer.
     const unsigned places = session.options_.depth + kPlacesForLocks, count = places + (uring && number == 0);
@@ -258,7 +317,7 @@ Queue::Queue(Session& session, u16 number) : session_(session), number_(number) 
     for (unsigned i = 0; i < count; i++) {
         const bool lent = uring && i < places;
         entries_.emplace_back(*this, headers_[i], static_cast<std::byte*>(memory_) + i * stride,
-                              lent ? Entry::State::Waiting : Entry::State::Idle);
+                              lent ? Entry::State::Waiting : Entry::State::Idle, static_cast<u16>(number * places + i));
         (lent ? toLend_ : idle_).push_back(&entries_.back());
     }
     session_.ring_.addGuest(*this);

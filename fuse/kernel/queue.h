@@ -9,7 +9,7 @@
 // The kernel copies a reply, and the entry's next request, on the thread that submits that reply. So the answer to a large READ
 // or WRITE is submitted by one of the Loops, and any other answer by the main loop. Streams then keep their entries on the Loops,
 // and small requests do not pay for a change of thread. Over /dev/fuse, the Loops write large replies, and the main loop reads
-// all requests.
+// all requests. A READ with zero-copy is filled on the loop that has fetched it (zero_copy.h).
 #pragma once
 
 #include <list>
@@ -42,6 +42,7 @@ public:
     struct Asked {
         bool takes_privileges = false; // the caller has no CAP_FSETID: setuid and setgid go
         bool statx = false;            // GETATTR, to be answered with an abi::StatxOut
+        const char* written = nullptr; // the bytes of a WRITE, if they are not where libfuse says
     };
     static const Asked& asked();
     // Calls `reply`, which answers a READ with just these buffers. They must not change, and may be held beyond the call.
@@ -73,6 +74,7 @@ private:
 
     Session& session_;
     const u16 number_;
+    std::byte* const pool_; // null: no zero-copy
     std::unique_ptr<abi::EntryHeader[]> headers_;
     void* memory_ = nullptr; // of the payloads; used as it is touched
     std::size_t memorySize_ = 0;

@@ -47,6 +47,8 @@ Result<std::unique_ptr<Session>> Session::make(Ring& ring, Loops& loops, fuse_ar
     TRY_OK(session->init());
     // No request comes before every queue has been prepared and submitted once.
     const u16 queues = session->overIoUring_ ? possibleCpus() : u16{1};
+    if (options.zero_copy && session->overIoUring_ && session->offersPools_)
+        session->zeroCopy_.begin(ring, loops, session->device_, {queues, options.depth + kPlacesForLocks, session->payload_});
     for (u16 n = 0; n < queues; n++) session->queues_.push_back(std::make_unique<Queue>(*session, n));
     return session;
 }
@@ -148,6 +150,7 @@ Result<> Session::init() {
     const auto& in = *reinterpret_cast<const fuse_init_in*>(&header + 1);
     if (header.opcode != FUSE_INIT) return Error(Code::Io, "the kernel's first request is not INIT");
     overIoUring_ = options_.io_uring && (in.flags & FUSE_INIT_EXT) && (in.flags2 & kOverIoUring) && possibleCpus() > 0;
+    offersPools_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kHasPools);
     offersKillPriv_ = in.flags & kHandleKillPrivV2;
     offersParallel_ = in.flags & FUSE_PARALLEL_DIROPS;
     directIo_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kDirectIoAllowMmap);

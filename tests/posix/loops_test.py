@@ -33,7 +33,7 @@ def write_in_pieces(path, data, size=MIB):
 @promise
 def streams_use_all_loops_and_stay_whole_while_a_disk_is_lost():
     with cluster() as c, concurrent.futures.ThreadPoolExecutor(3) as pool:
-        mounts = [c.another_mount("io_uring"), c.another_mount("dev_fuse", "loops=2")]
+        mounts = [c.another_mount("io_uring"), c.another_mount("dev_fuse", "loops=2"), c.another_mount("zero_copy=no")]
         sizes = (MIB, 700_001, 128 << 10)
         for n, m in enumerate(mounts):
             list(pool.map(lambda size, m=m, n=n: write_in_pieces(f"{m}/{n}-{size}", DATA, size), sizes))
@@ -41,9 +41,26 @@ def streams_use_all_loops_and_stay_whole_while_a_disk_is_lost():
             slept = threads(pid, "data loop")
             assert len(slept) == count and min(slept) >= 2, slept
         c.kill("blocks-1")
-        for n, m in enumerate(reversed(mounts)):
+        for n, m in enumerate(mounts[1:] + mounts[:1]):
             for got in pool.map(lambda size, m=m, n=n: run("dd", f"if={m}/{n}-{size}", f"bs={size}", "iflag=direct" if size == MIB else "status=none").stdout, sizes):
                 assert got == DATA
+
+
+@promise
+def large_and_small_reads_in_turn_get_their_bytes_with_and_without_zero_copy():
+    """Requests change between the main loop and the others, and with zero-copy each has to return the pages that it got."""
+    with cluster() as c:
+        c.skua("put", "/f", input=DATA)
+        for options in (["loops=1"], ["loops=3"], ["loops=3", "zero_copy=no"]):
+            m, chance = c.another_mount("direct_read_mib=1", *options), random.Random(3)
+            with open(f"{m}/f", "rb", 0) as f:
+                for n in range(90):
+                    size = chance.choice((1, 5000, 300_001, MIB, 2 * MIB))
+                    at = chance.choice((chance.randrange(len(DATA)), len(DATA) - size // 2))
+                    assert os.pread(f.fileno(), size, at) == DATA[at:at + size], (options, at, size)
+                    if n % 9 == 0:
+                        Path(m, "other").write_bytes(DATA[:size])
+                        assert c.skua("cat", "/other").stdout == DATA[:size]
 
 
 @promise
@@ -75,7 +92,7 @@ def large_writes_over_bytes_that_are_being_sent_or_read_win():
 def a_mount_that_is_told_to_end_while_programs_stream_ends():
     with cluster() as c:
         c.skua("put", "/f", input=DATA)
-        for transport in ("io_uring", "dev_fuse"):
+        for transport in ("io_uring", "dev_fuse", "zero_copy=no"):
             m = c.another_mount(transport)
             pid = driver(m)
             script = f"exec 3< {m}/f; while dd if=/dev/fd/3 of=/dev/null bs=1M iflag=direct status=none; do :; done"
