@@ -20,6 +20,7 @@
 #include <filesystem>
 #include <fstream>
 #include <thread>
+#include "client/budgets.h"
 #include "client/mounts/mount_table.h"
 #include "client/mounts/remount.h"
 #include "client/process.h"
@@ -28,6 +29,7 @@
 #include "core/base/config.h"
 #include "core/base/flags.h"
 #include "core/base/log.h"
+#include "core/base/machine.h"
 #include "core/base/version.h"
 #include "fuse/cache/page_drops.h"
 #include "fuse/control.h"
@@ -280,6 +282,7 @@ int serveMount(Settings& settings) {
     options.ring.spin_ns = 100 * kMicrosecond; // long enough for a woken program to make its next call
     const MountOptions& wanted = settings.mount;
     options.loops = wanted.loops;
+    client::fitBudgets(options.client, usableMemory(), wanted.dirty_mib << 20);
     options.client.limits.total_ns = wanted.soft ? wanted.timeout_s * kSecond : 0;
     const u64 patience = wanted.soft ? wanted.timeout_s * kSecond : 10 * kSecond;
     options.client.patience = {patience, patience, wanted.soft ? patience : 5 * kSecond, !wanted.soft};

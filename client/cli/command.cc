@@ -10,7 +10,9 @@
 #include <cstring>
 #include <ctime>
 #include <nlohmann/json.hpp>
+#include "client/budgets.h"
 #include "client/cli/mount_path.h"
+#include "core/base/machine.h"
 
 namespace skua::cli {
 
@@ -110,6 +112,7 @@ int withProcess(const Settings& settings, const std::function<int(client::Proces
     options.config = settings.config;
     const auto waiting = [](const std::string& why) { std::fprintf(stderr, "skua: waiting for the cluster: %s\n", why.c_str()); };
     options.waiting = waiting;
+    client::fitBudgets(options.client, usableMemory());
     auto process = client::Process::make(std::move(options));
     if (!process) {
         const Error& e = process.error();

@@ -6,7 +6,8 @@ namespace {
 constexpr u64 kFlyingBytes = 3u << 20;        // reads, records and flushes wait behind so much
 constexpr u64 kBacklogBytes = 4u << 20;       // keeps a disk busy until receipts have made the clients send more
 constexpr u64 kMostUnsyncedBytes = 32u << 20; // a sync costs a hard disk about a quarter of the time for these
-constexpr u64 kLongestSyncDelayNs = kSecond;
+constexpr u64 kLongestSyncDelayNs = 2 * kSecond;
+constexpr u64 kLongestGapNs = 200 * kMillisecond;                      // between two writes of a stream
 constexpr u64 kMostGatheredBytes = 3u << 20, kGatherCost = 128u << 10; // so a record waits for at most 24 writes
 } // namespace
 
@@ -82,8 +83,11 @@ Task<> WriteQueue::write(SlotWritePtr slot, WriteOrder::Run run) {
         if (!done) slot->trouble = done.error();
         if (!done && done.code() != Code::NoSpace) health_.noteTrouble("write failed", done.error());
         traffic_.written_bytes += run.bytes;
+        // The wait for the next piece counts, too. Otherwise a disk behind a slow link would sync after each block.
+        const bool follows = began.value < lastWrite_.value + kLongestGapNs;
+        const Monotonic since = follows ? std::min(began, lastWrite_) : began;
         lastWrite_ = ring_.now();
-        writeNs_ = (15 * writeNs_ + lastWrite_.value - began.value) / 16;
+        writeNs_ = (15 * writeNs_ + lastWrite_.value - since.value) / 16;
         countWritten(*slot, run.bytes);
         unsyncedBytes_ += run.bytes;
         gatheredBytes_ += run.bytes + kGatherCost;
@@ -136,7 +140,7 @@ Task<> WriteQueue::gather() {
 Task<Result<>> WriteQueue::sync(SlotWritePtr slot) {
     const u64 until = ring_.now().value + kLongestSyncDelayNs;
     for (bool called = false; !called && syncsWait() && ring_.now().value < until;) {
-        auto company = syncNow_.wait(ring_, std::clamp(longestPauseNs(), kMillisecond, kLongestSyncDelayNs / 10));
+        auto company = syncNow_.wait(ring_, std::clamp(longestPauseNs(), kMillisecond, kLongestGapNs / 2));
         called = co_await company;
     }
     syncNow_.pulse();
