@@ -18,14 +18,15 @@ assert all(os.wait()[1] == 0 for _ in range(8))
 print(time.monotonic() - began)
 """
 ROWS = (("mkdir", "mkdir in an existing tree, durable=fsync", 1), ("rename", "rename in an existing tree, durable=fsync", 1),
+        ("rename unseen", "the same, of files that were not listed before", 1),
         ("unlink", "unlink in an existing tree, durable=fsync", 0.6), ("readdir", "readdir of {} names after a remount", 6),
         ("create", "8 programs create empty files in one directory", 0.4), ("create later", "the same with durable=fsync", 1))
 
 
 def prepare(top: str, names: int, count: int) -> None:
-    for folder in ("listed", "a", "b", "create", "create later"):
+    for folder in ("listed", "a", "b", "unseen", "create", "create later"):
         os.makedirs(f"{top}/{folder}")
-    for path in (*(f"{top}/listed/name-{n}" for n in range(names)), *(f"{top}/a/f{n}" for n in range(count))):
+    for path in (*(f"{top}/listed/name-{n}" for n in range(names)), *(f"{top}/{stem}{n}" for stem in ("a/f", "unseen/g") for n in range(count))):
         os.mknod(path)
 
 
@@ -34,9 +35,11 @@ def rates(strict: str, relaxed: str, names: int, count: int) -> dict[str, float]
     def creates(folder: str) -> float:
         return 8 * (count // 4) / float(run(sys.executable, "-c", CREATE, folder, str(count // 4), timeout=300).stdout)
     os.stat(f"{strict}/listed")
+    os.listdir(f"{relaxed}/a")
     return {"readdir": names / seconds(lambda: os.listdir(f"{strict}/listed")),
             "mkdir": rate(lambda n: os.mkdir(f"{relaxed}/a/d{n}"), count),
             "rename": rate(lambda n: os.rename(f"{relaxed}/a/f{n}", f"{relaxed}/b/f{n}"), count),
+            "rename unseen": rate(lambda n: os.rename(f"{relaxed}/unseen/g{n}", f"{relaxed}/b/g{n}"), count),
             "unlink": rate(lambda n: os.unlink(f"{relaxed}/b/f{n}"), count),
             "create later": creates(f"{relaxed}/create later"), "create": creates(f"{strict}/create")}
 
