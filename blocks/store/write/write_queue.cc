@@ -4,7 +4,7 @@ namespace skua::blocks {
 
 namespace {
 constexpr u64 kFlyingBytes = 3u << 20;        // reads, records and flushes wait behind so much
-constexpr u64 kBacklogBytes = 4u << 20;       // keeps a disk busy until receipts have made the clients send more
+constexpr u64 kBacklogBytes = 8u << 20;       // keeps a disk busy until receipts have made the clients send more
 constexpr u64 kMostUnsyncedBytes = 32u << 20; // a sync costs a hard disk about a quarter of the time for these
 constexpr u64 kLongestSyncDelayNs = 2 * kSecond;
 constexpr u64 kLongestGapNs = 200 * kMillisecond;                      // between two writes of a stream

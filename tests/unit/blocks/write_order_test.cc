@@ -91,8 +91,7 @@ TEST_F(Order, EveryPieceIsWrittenOnceInWhateverOrderTheyCome) {
     }
 }
 
-Task<> writeAndSync(WriteQueue& queue, SegmentFilePtr file, u32 n, Buffer bytes, u32& durable) {
-    const SlotWritePtr slot = queue.open(std::move(file), u64{n} * (kPiece + kSums), kPiece);
+Task<> writeAndSync(WriteQueue& queue, SlotWritePtr slot, Buffer bytes, u32& durable) {
     const WriteQueue::Part piece{0, bytes}, sums{kPiece, bytes.slice(0, kSums)};
     co_await queue.add(slot, piece, sums);
     const auto written = co_await queue.written(slot);
@@ -101,26 +100,54 @@ Task<> writeAndSync(WriteQueue& queue, SegmentFilePtr file, u32 n, Buffer bytes,
     co_return Ok{};
 }
 
-TEST(WriteQueue, BlocksShareASyncWhileTheDiskHasABacklog) {
-    constexpr u32 kBlocks = 30;
+class DiskWithAQueue : public testing::Test {
+protected:
+    void SetUp() override {
+        ASSERT_TRUE(files.prepare() && runBlocking(*ring, files.make()));
+        file = *runBlocking(*ring, files.open(1));
+    }
+    SlotWritePtr open(u32 n) { return queue.open(file, u64{n} * (kPiece + kSums), kPiece); }
+
     const Folder folder;
-    const auto ring = Ring::makeOrExit();
+    const std::unique_ptr<Ring> ring = Ring::makeOrExit();
     StorePart::Context context{*ring, folder.path, {.capacity = kCapacity, .segment = 64u << 20}};
-    Health health(context);
-    SegmentFiles files(context, health);
-    WriteQueue queue(context, health, files);
-    ASSERT_TRUE(files.prepare() && runBlocking(*ring, files.make()));
-    const SegmentFilePtr file = *runBlocking(*ring, files.open(1));
+    Health health{context};
+    SegmentFiles files{context, health};
+    WriteQueue queue{context, health, files};
+    SegmentFilePtr file;
     const Buffer bytes = bytesOf(1, kPiece);
-    const u64 began = ring->now().value;
     u32 durable = 0;
-    for (u32 n = 0; n < kBlocks; n++) context.tasks.spawn(writeAndSync(queue, file, n, bytes, durable));
+};
+
+TEST_F(DiskWithAQueue, BlocksShareASyncWhileTheirPiecesComeOverASlowLink) {
+    constexpr u32 kBlocks = 42, kFirstCounted = 24, kLastCounted = 32;
+    constexpr u64 kGap = 30 * kMillisecond;
+    std::vector<SlotWritePtr> slots;
+    for (u32 n = 0; n < kBlocks; n++) slots.push_back(open(n));
+    u64 syncs = 0;
+    bool evenly = true; // on a busy machine, the disk may really be idle for a while
+    for (u32 n = 0; n < kBlocks; n++) {
+        const u64 began = ring->now().value, before = file->begun;
+        context.tasks.spawn(writeAndSync(queue, slots[n], bytes, durable));
+        runBlocking(*ring, sleepFor(*ring, kGap));
+        evenly = evenly && ring->now().value < began + kGap * 4 / 3 && slots[n]->under_way == 0;
+        if (n >= kFirstCounted && n < kLastCounted) syncs += file->begun - before;
+    }
+    runBlocking(*ring, context.tasks.all());
+    EXPECT_EQ(durable, kBlocks);
+    EXPECT_TRUE(syncs <= (kLastCounted - kFirstCounted) / 2 || !evenly) << syncs;
+}
+
+TEST_F(DiskWithAQueue, BlocksShareASyncWhileTheDiskHasABacklog) {
+    constexpr u32 kBlocks = 34;
+    const u64 began = ring->now().value;
+    for (u32 n = 0; n < kBlocks; n++) context.tasks.spawn(writeAndSync(queue, open(n), bytes, durable));
     u64 written_at_first_sync = 0;
     while (file->begun == 0) {
         runBlocking(*ring, sleepFor(*ring, 0));
         written_at_first_sync = context.traffic.written_bytes;
     }
-    const bool in_time = ring->now().value < began + kSecond; // after that no block waits for others
+    const bool in_time = ring->now().value < began + kSecond; // a slower disk may have paused
     runBlocking(*ring, context.tasks.all());
     EXPECT_EQ(durable, kBlocks);
     EXPECT_TRUE(written_at_first_sync >= u64{20} * kPiece || !in_time) << written_at_first_sync;
