@@ -113,6 +113,7 @@ int run(RunFlags& flags) {
     auto ring = Ring::makeOrExit({.entries = 1024, .spin_ns = flags.spin_us * kMicrosecond});
     Signals signals(*ring);
     Loops loops(*ring, Loops::besideMain(static_cast<unsigned>(flags.loops)), "data loop");
+    (void)loops.start(); // now, because descriptors may be short later; the server also works with fewer
     Service service(*ring, *keys);
     // Closes what was opened; nothing else has begun.
     const auto giveUp = [&](const Error& e) {

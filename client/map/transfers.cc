@@ -12,7 +12,7 @@ namespace {
 constexpr u64 kBlockBytes = 4u << 20;
 constexpr u64 kLeastInFlight = u64{2} * kMaxPiece;
 // A piece is answered before the disk has it, and the request that finishes a block waits behind pieces. So fewer are in flight.
-constexpr u64 kReadsInFlight = 400 * kMillisecond, kPiecesInFlight = 50 * kMillisecond;
+constexpr u64 kReadsInFlight = 150 * kMillisecond, kPiecesInFlight = 50 * kMillisecond;
 constexpr u64 kWindowPerDisk = 8 * kBlockBytes, kWindowTime = 2 * kSecond;
 constexpr u64 kQuietAfter = 700 * kMillisecond;
 constexpr u64 kLongestCall = 30 * kSecond;
