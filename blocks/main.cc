@@ -223,7 +223,8 @@ int start(int argc, char** argv) {
                  "Memory for data that was read, MiB for all disks together (default: `block_cache` of the configuration, or a "
                  "sixteenth of the machine's memory)");
         f.option("--loops", r.loops,
-                 "Event loops that move data; 0: `loops` of the configuration, or one for every two processors and at most 8");
+                 "Event loops that move data, at most 64; 0: `loops` of the configuration, or one for every two processors and "
+                 "at most 8");
         f.option("--scrub-days", r.scrub_days, kInDays, "Read and verify all blocks once in this many days; 0: never");
         f.option("--unclaimed-hours", r.unclaimed_hours, kInHours,
                  "Blocks that no file refers to are erased after so long: a client that slept may still have use for them");

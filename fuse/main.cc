@@ -338,8 +338,8 @@ int serveMount(Settings& settings) {
     Guard guard((*session)->number());
     Control control(ring, mount, **session);
     if (settings.background) leaveCallersOutput();
-    log::info("mounted at={} transport={} zero_copy={} version={}", settings.mountpoint, (*session)->transport(),
-              (*session)->zeroCopy(), kRelease);
+    log::info("mounted at={} transport={} zero_copy_queues={} version={}", settings.mountpoint, (*session)->transport(),
+              (*session)->zeroCopyQueues(), kRelease);
     tell(settings, std::string("ok transport=") + (*session)->transport());
     mount.startBackground();
     (*process)->client().services.setWaiting([&waiting](const std::string& missing) { waiting.disks(missing); });

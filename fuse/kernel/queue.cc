@@ -43,12 +43,6 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
     return asked;
 }
 
-std::vector<Buffer> copiesOf(const iovec* parts, int count) {
-    std::vector<Buffer> copies;
-    for (const iovec& part : std::span(parts, static_cast<std::size_t>(count)))
-        if (part.iov_len > 0) copies.push_back(Buffer::copyOf({static_cast<const char*>(part.iov_base), part.iov_len}));
-    return copies;
-}
 } // namespace
 
 // One request's buffers: the kernel's header, and in memory a page and the payload behind it:
@@ -153,8 +147,8 @@ struct Queue::Entry final : Completion {
         being = askedOf(in, at + sizeof in);
         if (registered && queue.pool_ && in.opcode == FUSE_WRITE) being.written = reinterpret_cast<const char*>(kernelPayload());
         opcode = in.opcode;
-        // Zero-copy would hide the bytes of a WRITE from the driver, so it is only for files that are open for reading.
-        opensToRead = opcode == FUSE_OPEN && (bodyOf<fuse_open_in>(at + sizeof in).flags & O_ACCMODE) == O_RDONLY;
+        // Zero-copy would hide the bytes of a WRITE from the driver, so it is only for files that are open for buffered reading.
+        opensToRead = opcode == FUSE_OPEN && (bodyOf<fuse_open_in>(at + sizeof in).flags & (O_ACCMODE | O_DIRECT)) == O_RDONLY;
         begun = queue.session_.ring_.now().value;
         const bool answered = in.opcode != FUSE_FORGET && in.opcode != FUSE_BATCH_FORGET;
         feed(at, size);
@@ -194,64 +188,44 @@ struct Queue::Entry final : Completion {
         CHECK(out.len - sizeof out <= session.payload_);
         std::memcpy(header.inOut, &out, sizeof out);
         header.info.payloadSize = static_cast<u32>(out.len - sizeof out);
-        if (zeroCopy()) return answerInPages(replying ? *replying : copiesOf(iov + 1, count - 1), large), size;
-        if (large && replying) return commitOnLoop(*replying, session.loopTurns_++), size;
-        if (opensToRead && out.error == 0 && session.zeroCopy())
-            static_cast<fuse_open_out*>(iov[1].iov_base)->open_flags |= kZeroCopyFile;
+        if (zeroCopy()) return answerInPages({iov + 1, iov + count}), size;
+        if (large && replying) return commitOnLoop(*replying), size;
+        if (opensToRead && out.error == 0 && session.zeroCopyQueues() > 0) {
+            u32& flags = static_cast<fuse_open_out*>(iov[1].iov_base)->open_flags;
+            if (!(flags & FOPEN_DIRECT_IO)) flags |= kZeroCopyFile;
+        }
         std::byte* at = kernelPayload();
         for (int i = 1; i < count; at += iov[i++].iov_len)
             if (iov[i].iov_len > 0 && iov[i].iov_base != at) std::memmove(at, iov[i].iov_base, iov[i].iov_len);
-        if (large) commitOnLoop({}, session.loopTurns_++);
+        if (large) commitOnLoop({});
         else release();
         return size;
     }
 
-    // On the thread of the ring that has fetched the request.
-    void fillPages(Ring& ring, const std::vector<Buffer>& parts) {
-        if (ZeroCopy::fill(ring, slot, parts)) return;
-        const fuse_out_header failed{sizeof failed, -EIO, kernelUnique};
-        std::memcpy(header.inOut, &failed, sizeof failed);
-        header.info.payloadSize = 0;
-    }
-
-    void answerInPages(std::vector<Buffer> parts, bool large) {
+    void answerInPages(std::span<const iovec> bytes) {
         Session& session = queue.session_;
-        if (loop && large) return commitOnLoop(std::move(parts), *loop);
-        if (loop) {
-            state = State::Writing;
-            auto fill = [this, parts = std::move(parts)](Ring& ring) mutable {
-                fillPages(ring, parts);
-                ZeroCopy::clear(ring, slot);
-                queue.session_.ring_.post([this, released = std::move(parts)] { release(); });
-            };
-            return session.loops_.post(std::move(fill), loop);
+        // A program can still switch to direct reads with fcntl(), so nothing is filled after an abort (zero_copy.h).
+        if (!session.connected() || !session.zeroCopy_.fill(session.ring_, slot, bytes)) {
+            const fuse_out_header failed{sizeof failed, -EIO, kernelUnique};
+            std::memcpy(header.inOut, &failed, sizeof failed);
+            header.info.payloadSize = 0;
         }
-        fillPages(session.ring_, parts);
-        if (!large) return release();
-        ZeroCopy::clear(session.ring_, slot);
-        commitOnLoop({}, session.loopTurns_++);
+        release();
     }
 
-    // `parts` are still to be copied. The main loop releases them, because it keeps their account.
-    void commitOnLoop(std::vector<Buffer> parts, u64 key) {
+    // `parts` are still to be copied into the payload. The main loop releases them, because it keeps their account.
+    void commitOnLoop(std::vector<Buffer> parts) {
         queue.handled_--;
         lent();
-        loop = key;
-        auto commit = [this, parts = std::move(parts)](Ring& ring) mutable {
-            if (zeroCopy()) fillPages(ring, parts);
-            else copyToPayload(parts);
+        queue.session_.loops_.post([this, parts = std::move(parts)](Ring& ring) mutable {
+            std::byte* at = payload;
+            for (const Buffer& part : parts) {
+                if (!part.empty()) std::memcpy(at, part.data(), part.size());
+                at += part.size();
+            }
             describe(ring.entry(), relay);
             if (!parts.empty()) queue.session_.ring_.post([released = std::move(parts)] {});
-        };
-        queue.session_.loops_.post(std::move(commit), key);
-    }
-
-    void copyToPayload(const std::vector<Buffer>& parts) const {
-        std::byte* at = kernelPayload();
-        for (const Buffer& part : parts) {
-            if (!part.empty()) std::memcpy(at, part.data(), part.size());
-            at += part.size();
-        }
+        });
     }
 
     void writeOnLoop(fuse_out_header out, std::vector<Buffer> parts) {
@@ -272,7 +246,6 @@ struct Queue::Entry final : Completion {
 
     void release() {
         queue.handled_--;
-        loop.reset();
         state = registered ? State::Waiting : State::Idle;
         (registered ? queue.toLend_ : queue.idle_).push_back(this);
         queue.checkFinished();
@@ -284,8 +257,7 @@ struct Queue::Entry final : Completion {
     Queue& queue;
     EntryHeader& header;
     std::byte* const payload;
-    const u16 slot;          // in the buffer tables, for zero-copy
-    std::optional<u64> loop; // the key of the loop that fetches its request; none: the main loop
+    const u16 slot; // in the buffer table, for zero-copy
     State state;
     bool registered = false, opensToRead = false;
     u64 commitId = 0, kernelUnique = 0;

@@ -9,7 +9,7 @@
 // The kernel copies a reply, and the entry's next request, on the thread that submits that reply. So the answer to a large READ
 // or WRITE is submitted by one of the Loops, and any other answer by the main loop. Streams then keep their entries on the Loops,
 // and small requests do not pay for a change of thread. Over /dev/fuse, the Loops write large replies, and the main loop reads
-// all requests. A READ with zero-copy is filled on the loop that has fetched it (zero_copy.h).
+// all requests.
 #pragma once
 
 #include <list>

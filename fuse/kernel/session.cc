@@ -47,8 +47,8 @@ Result<std::unique_ptr<Session>> Session::make(Ring& ring, Loops& loops, fuse_ar
     TRY_OK(session->init());
     // No request comes before every queue has been prepared and submitted once.
     const u16 queues = session->overIoUring_ ? possibleCpus() : u16{1};
-    if (options.zero_copy && session->overIoUring_ && session->offersPools_)
-        session->zeroCopy_.begin(ring, loops, session->device_, {queues, options.depth + kPlacesForLocks, session->payload_});
+    if (options.zero_copy && session->overIoUring_ && session->offersPools_ && !loops.takes(Loops::kWorthBytes))
+        session->zeroCopy_.begin(ring, session->device_, {queues, options.depth + kPlacesForLocks, session->payload_});
     for (u16 n = 0; n < queues; n++) session->queues_.push_back(std::make_unique<Queue>(*session, n));
     return session;
 }

@@ -46,7 +46,7 @@ public:
     Session(const Session&) = delete;
 
     bool overIoUring() const { return overIoUring_; }
-    bool zeroCopy() const { return zeroCopy_.any(); }
+    std::size_t zeroCopyQueues() const { return zeroCopy_.queues(); }
     fuse_session* raw() { return se_; }
     bool directIo() const { return directIo_; } // files that are open so can be mapped too
     const char* transport() const { return overIoUring_ ? "io_uring" : "dev_fuse"; }
@@ -103,7 +103,6 @@ private:
     bool overIoUring_ = false, offersKillPriv_ = false, offersParallel_ = false, directIo_ = false, expiresNames_ = false;
     bool offersPools_ = false;
     ZeroCopy zeroCopy_;
-    u64 loopTurns_ = 0;
     u64 initUnique_ = 0;
     std::size_t payload_ = 0; // the largest that a request or a reply can be, less its header
     std::vector<std::unique_ptr<Queue>> queues_;

@@ -6,7 +6,6 @@
 #include <sys/uio.h>
 #include <unistd.h>
 #include "core/base/log.h"
-#include "core/base/machine.h"
 #include "fuse/kernel/abi.h"
 
 namespace skua::fuse {
@@ -15,57 +14,6 @@ namespace {
 
 constexpr unsigned kMostSlots = 1u << 14; // of a ring's buffer table
 constexpr int kPipeBytes = 1 << 20;
-
-// It is empty between two calls, so all requests of a thread share one.
-class Pipe {
-public:
-    ~Pipe() { discard(); }
-
-    bool open() {
-        if (ends_[0] >= 0) return true;
-        if (::pipe2(ends_, O_CLOEXEC | O_NONBLOCK) < 0) return false;
-        ::fcntl(ends_[0], F_SETPIPE_SZ, kPipeBytes); // a smaller pipe only needs more calls
-        return true;
-    }
-
-    // Moves the first of these bytes to `at` in the slot's pages. Returns how many, or 0 after an error.
-    std::size_t pass(Ring& ring, u16 slot, std::size_t at, std::span<const iovec> bytes) {
-        const ssize_t held = open() ? ::vmsplice(ends_[1], bytes.data(), bytes.size(), SPLICE_F_NONBLOCK) : 0;
-        if (held <= 0) return 0;
-        io_uring_sqe* sqe = ring.entry();
-        io_uring_prep_read_fixed(sqe, ends_[0], reinterpret_cast<void*>(at), static_cast<unsigned>(held), ~0ull, slot);
-        sqe->rw_flags = RWF_NOWAIT; // so the read has ended when it is submitted
-        while (io_uring_sq_ready(&ring.raw()) > 0)
-            if (io_uring_submit(&ring.raw()) < 0) io_uring_get_events(&ring.raw());
-        if (int left = 0; ::ioctl(ends_[0], FIONREAD, &left) == 0 && left == 0) return static_cast<std::size_t>(held);
-        discard();
-        return 0;
-    }
-
-private:
-    void discard() {
-        for (int& end : ends_)
-            if (end >= 0) ::close(std::exchange(end, -1));
-    }
-    int ends_[2] = {-1, -1};
-};
-thread_local Pipe threadsPipe;
-
-// On the ring's thread. EBUSY: it has its table already.
-bool prepareRing(Ring& ring, unsigned slots) {
-    const int result = io_uring_register_buffers_sparse(&ring.raw(), slots);
-    return (result == 0 || result == -EBUSY) && threadsPipe.open();
-}
-
-bool prepareRings(Ring& ring, Loops& loops, unsigned slots) {
-    bool good = prepareRing(ring, slots);
-    for (u64 key = 0; good && key < kMostLoops && loops.takes(Loops::kWorthBytes); key++) { // each loop has one of these keys
-        bool done = false;
-        loops.post([&](Ring& own) { ring.post([&, prepared = prepareRing(own, slots)] { good = prepared, done = true; }); }, key);
-        ring.runUntil(done);
-    }
-    return good;
-}
 
 bool command(Ring& ring, int device, u32 operation, const abi::CommandArgs& args) {
     struct Answer final : Completion {
@@ -85,13 +33,15 @@ bool command(Ring& ring, int device, u32 operation, const abi::CommandArgs& args
 } // namespace
 
 ZeroCopy::~ZeroCopy() {
+    closePipe();
     for (std::byte* pool : pools_) ::munmap(pool, poolBytes_);
 }
 
-void ZeroCopy::begin(Ring& ring, Loops& loops, int device, Shape shape) {
+void ZeroCopy::begin(Ring& ring, int device, Shape shape) {
     const unsigned queues = std::min<unsigned>(shape.queues, kMostSlots / shape.entries);
     poolBytes_ = shape.entries * shape.payload;
-    if (poolBytes_ > UINT32_MAX || !prepareRings(ring, loops, queues * shape.entries)) return;
+    if (poolBytes_ > UINT32_MAX || !openPipe() || io_uring_register_buffers_sparse(&ring.raw(), queues * shape.entries) != 0)
+        return;
     for (u16 queue = 0; queue < queues; queue++) {
         void* pool = ::mmap(nullptr, poolBytes_, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
         if (pool == MAP_FAILED) return;
@@ -110,15 +60,41 @@ void ZeroCopy::begin(Ring& ring, Loops& loops, int device, Shape shape) {
     }
 }
 
-bool ZeroCopy::fill(Ring& ring, u16 slot, const std::vector<Buffer>& bytes) {
+bool ZeroCopy::openPipe() {
+    if (pipe_[0] >= 0) return true;
+    if (::pipe2(pipe_, O_CLOEXEC | O_NONBLOCK) < 0) return false;
+    ::fcntl(pipe_[0], F_SETPIPE_SZ, kPipeBytes); // a smaller pipe only needs more calls
+    return true;
+}
+
+void ZeroCopy::closePipe() {
+    for (int& end : pipe_)
+        if (end >= 0) ::close(std::exchange(end, -1));
+}
+
+// Moves the first of these bytes to `at` in the slot's pages. Returns how many, or 0 after an error.
+std::size_t ZeroCopy::pass(Ring& ring, u16 slot, std::size_t at, std::span<const iovec> bytes) {
+    const ssize_t held = openPipe() ? ::vmsplice(pipe_[1], bytes.data(), bytes.size(), SPLICE_F_NONBLOCK) : 0;
+    if (held <= 0) return 0;
+    io_uring_sqe* sqe = ring.entry();
+    io_uring_prep_read_fixed(sqe, pipe_[0], reinterpret_cast<void*>(at), static_cast<unsigned>(held), ~0ull, slot);
+    sqe->rw_flags = RWF_NOWAIT; // so the read has ended when it is submitted
+    while (io_uring_sq_ready(&ring.raw()) > 0)
+        if (io_uring_submit(&ring.raw()) < 0) io_uring_get_events(&ring.raw());
+    if (int left = 0; ::ioctl(pipe_[0], FIONREAD, &left) == 0 && left == 0) return static_cast<std::size_t>(held);
+    closePipe();
+    return 0;
+}
+
+bool ZeroCopy::fill(Ring& ring, u16 slot, std::span<const iovec> bytes) {
     std::vector<iovec> all;
-    for (const Buffer& part : bytes)
-        if (!part.empty()) all.push_back({part.data(), part.size()});
+    for (const iovec& part : bytes)
+        if (part.iov_len > 0) all.push_back(part);
     std::size_t at = 0;
     for (std::span<iovec> left(all); !left.empty();) {
-        std::size_t done = threadsPipe.pass(ring, slot, at, left);
+        std::size_t done = pass(ring, slot, at, left);
         if (done == 0) {
-            log::error("a read failed, because its bytes could not be put into the program's pages; mount with zero_copy=no");
+            log::error("a read failed, because its bytes could not be put into the page cache; mount with zero_copy=no");
             return false;
         }
         at += done;
@@ -126,12 +102,6 @@ bool ZeroCopy::fill(Ring& ring, u16 slot, const std::vector<Buffer>& bytes) {
         if (done > 0) left[0] = {static_cast<u8*>(left[0].iov_base) + done, left[0].iov_len - done};
     }
     return true;
-}
-
-void ZeroCopy::clear(Ring& ring, u16 slot) {
-    const iovec none{};
-    const __u64 tag = 0;
-    CHECK(io_uring_register_buffers_update_tag(&ring.raw(), slot, &none, &tag, 1) == 1);
 }
 
 } // namespace skua::fuse

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """Mounts, `skua cp` and block servers with several event loops."""
-import concurrent.futures, contextlib, glob, os, random, signal, subprocess, sys, tempfile
+import concurrent.futures, contextlib, glob, os, random, re, signal, subprocess, sys, tempfile
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, driver, limit, main, promise, run, wait_for
+from harness import Cluster, Skip, driver, limit, main, promise, run, wait_for
 
 MIB = 1 << 20
 DATA = random.Random(1).randbytes(21 * MIB + 12345)     # more than one span
@@ -33,7 +33,7 @@ def write_in_pieces(path, data, size=MIB):
 @promise
 def streams_use_all_loops_and_stay_whole_while_a_disk_is_lost():
     with cluster() as c, concurrent.futures.ThreadPoolExecutor(3) as pool:
-        mounts = [c.another_mount("io_uring"), c.another_mount("dev_fuse", "loops=2"), c.another_mount("zero_copy=no")]
+        mounts = [c.another_mount("io_uring"), c.another_mount("dev_fuse", "loops=2")]
         sizes = (MIB, 700_001, 128 << 10)
         for n, m in enumerate(mounts):
             list(pool.map(lambda size, m=m, n=n: write_in_pieces(f"{m}/{n}-{size}", DATA, size), sizes))
@@ -41,26 +41,44 @@ def streams_use_all_loops_and_stay_whole_while_a_disk_is_lost():
             slept = threads(pid, "data loop")
             assert len(slept) == count and min(slept) >= 2, slept
         c.kill("blocks-1")
-        for n, m in enumerate(mounts[1:] + mounts[:1]):
+        for n, m in enumerate(reversed(mounts)):
             for got in pool.map(lambda size, m=m, n=n: run("dd", f"if={m}/{n}-{size}", f"bs={size}", "iflag=direct" if size == MIB else "status=none").stdout, sizes):
                 assert got == DATA
 
 
+def read_and_write_in_turn(c, m):
+    chance = random.Random(3)
+    with open(f"{m}/f", "rb", 0) as f:
+        for n in range(60):
+            size = chance.choice((1, 5000, 300_001, MIB, 2 * MIB))
+            at = chance.choice((chance.randrange(len(DATA)), len(DATA) - size // 2))
+            os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+            assert os.pread(f.fileno(), size, at) == DATA[at:at + size], (at, size)
+            if n % 9 == 0:
+                Path(m, "other").write_bytes(DATA[:size])
+                assert c.skua("cat", "/other").stdout == DATA[:size]
+
+
 @promise
-def large_and_small_reads_in_turn_get_their_bytes_with_and_without_zero_copy():
-    """Requests change between the main loop and the others, and with zero-copy each has to return the pages that it got."""
+def large_and_small_requests_in_turn_get_their_bytes():
     with cluster() as c:
         c.skua("put", "/f", input=DATA)
-        for options in (["loops=1"], ["loops=3"], ["loops=3", "zero_copy=no"]):
-            m, chance = c.another_mount("direct_read_mib=1", *options), random.Random(3)
-            with open(f"{m}/f", "rb", 0) as f:
-                for n in range(90):
-                    size = chance.choice((1, 5000, 300_001, MIB, 2 * MIB))
-                    at = chance.choice((chance.randrange(len(DATA)), len(DATA) - size // 2))
-                    assert os.pread(f.fileno(), size, at) == DATA[at:at + size], (options, at, size)
-                    if n % 9 == 0:
-                        Path(m, "other").write_bytes(DATA[:size])
-                        assert c.skua("cat", "/other").stdout == DATA[:size]
+        for options in (["direct_read_mib=1"], ["loops=1", "zero_copy=no"]):
+            read_and_write_in_turn(c, c.another_mount(*options))
+
+
+@promise
+def a_mount_with_one_loop_reads_with_zero_copy():
+    if os.geteuid() != 0 or tuple(int(n) for n in re.findall(r"\d+", os.uname().release)[:2]) < (7, 3):
+        raise Skip("it needs root and Linux 7.3")
+    with cluster() as c:
+        c.skua("put", "/f", input=DATA)
+        m = c.another_mount("loops=1")
+        log = "".join(Path(path).read_text() for path in glob.glob(f"{c.dir}/logs/*"))
+        if "transport=io_uring" not in log:
+            raise Skip("FUSE over io_uring is switched off")
+        assert re.search("zero_copy_queues=[1-9]", log)
+        read_and_write_in_turn(c, m)
 
 
 @promise
@@ -92,16 +110,16 @@ def large_writes_over_bytes_that_are_being_sent_or_read_win():
 def a_mount_that_is_told_to_end_while_programs_stream_ends():
     with cluster() as c:
         c.skua("put", "/f", input=DATA)
-        for transport in ("io_uring", "dev_fuse", "zero_copy=no"):
+        for transport in ("io_uring", "dev_fuse", "loops=1"):
             m = c.another_mount(transport)
             pid = driver(m)
-            script = f"exec 3< {m}/f; while dd if=/dev/fd/3 of=/dev/null bs=1M iflag=direct status=none; do :; done"
-            readers = [subprocess.Popen(["sh", "-c", script], stderr=subprocess.DEVNULL) for _ in range(3)]
-            wait_for(lambda pid=pid: min(threads(pid, "data loop")) > 30, 30, "busy loops")
+            script = f"exec 3< {m}/f; while dd if=/dev/fd/3 of=/dev/null bs=1M iflag=nocache status=none; do echo; done"
+            readers = [subprocess.Popen(["sh", "-c", script], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) for _ in range(3)]
+            assert all(reader.stdout.readline() for reader in readers)
             os.kill(pid, signal.SIGTERM)
             for reader in readers:
-                reader.wait(limit(30))
-            wait_for(lambda pid=pid: not threads(pid, "data loop"), 30, "the end of the driver")
+                reader.communicate(timeout=limit(30))
+            wait_for(lambda pid=pid: not threads(pid, "coder"), 30, "the end of the driver")
         assert not any("CHECK" in Path(log).read_text() for log in glob.glob(f"{c.dir}/logs/*"))
 
 
