@@ -27,6 +27,10 @@ env = dict(os.environ, SKUA_BUILD=os.path.abspath(args.build), SKUA_LONG="1" if 
 
 if args.sanitized:
     env.setdefault("SKUA_LOOPS", "3")       # on a small machine, too
+if args.threads:    # a server that has a race goes on, and no test reads its output
+    races = tempfile.TemporaryDirectory(prefix="skua-races-")
+    os.chmod(races.name, 0o1777)
+    env["TSAN_OPTIONS"] += f":log_path={races.name}/process"
 
 
 class Outcome:
@@ -159,8 +163,13 @@ else:
     with concurrent.futures.ThreadPoolExecutor(3) as lanes:
         for lane in [lanes.submit(run_all, map(yielding, jobs_of("sim", "fuzz", "model", "tree")), 2),
                      lanes.submit(run_all, jobs_of("unit"), cores),
-                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), (2 if args.sanitized else 4) * cores)]:
+                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 4 * cores)]:
             lane.result()
+for path in sorted(glob.glob(races.name + "/*")) if args.threads else ():
+    report = Outcome("ThreadSanitizer's report of " + os.path.basename(path))
+    with open(path, errors="replace") as f:
+        report.failed, report.output = 1, f.read(20_000)
+    tell("threads", report)
 for name in failures:
     print(f"failed: {name}")
 print(f"in {time.monotonic() - started:.0f} s")

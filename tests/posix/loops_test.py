@@ -20,7 +20,10 @@ def cluster():
 
 def threads(pid, name):
     """How often each thread with this name has slept."""
-    texts = [Path(status).read_text() for status in glob.glob(f"/proc/{pid}/task/*/status")]
+    texts = []
+    for status in glob.glob(f"/proc/{pid}/task/*/status"):
+        with contextlib.suppress(OSError):      # the thread has ended
+            texts.append(Path(status).read_text())
     return [int(text.split("\nvoluntary_ctxt_switches:")[1].split()[0]) for text in texts if text.startswith(f"Name:\t{name}\n")]
 
 

@@ -3,7 +3,7 @@
 import errno, fcntl, json, mmap, os, re, signal, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, main, promise, require_mount, run, wait_for
+from harness import BUILD, Cluster, Skip, main, promise, require_mount, run, wait_for
 
 
 def cat(c, path):
@@ -165,6 +165,8 @@ def a_file_is_read_and_mapped_while_another_descriptor_writes_it():
 
 @promise
 def a_long_file_that_is_written_from_its_beginning_to_its_end_needs_little_memory():
+    if re.search("address|thread", os.path.basename(BUILD)):
+        raise Skip("sanitizers multiply the memory of a process")
     with Mounted() as (c, m):
         run("dd", "if=/dev/zero", f"of={m}/long", "bs=1M", "count=400", "conv=fsync", "status=none")
         status = open(f"/proc/{driver(m)}/status").read()
