@@ -38,7 +38,7 @@ ZeroCopy::~ZeroCopy() {
 }
 
 void ZeroCopy::begin(Ring& ring, int device, Shape shape) {
-    const unsigned queues = std::min<unsigned>(shape.queues, kMostSlots / shape.entries);
+    const auto queues = static_cast<u16>(std::min<unsigned>(shape.queues, kMostSlots / shape.entries));
     poolBytes_ = shape.entries * shape.payload;
     if (poolBytes_ > UINT32_MAX || !openPipe() || io_uring_register_buffers_sparse(&ring.raw(), queues * shape.entries) != 0)
         return;
