@@ -65,8 +65,9 @@ def who_waits_for_disks_can_be_killed_or_interrupted_at_once():
             readers = start_readers(b)
             # One in close(), the other in fsync(); what they wrote is not lost with them.
             writers = [tee(f"{b.m}/tee-{sign.name}")] + [store(f"{b.m}/dd-{sign.name}") for _ in range(sign == signal.SIGKILL)]
-            for writer in writers:
-                feed(writer)
+            for writer, name in zip(writers, ("tee", "dd")):
+                feed(writer)        # the last bytes may still be in the pipe
+                wait_for(lambda: os.path.getsize(f"{b.m}/{name}-{sign.name}") == len(BYTES), 20, "the writer's last bytes")
             for p in readers + writers:
                 assert p.poll() is None, p.args
                 p.send_signal(sign)
