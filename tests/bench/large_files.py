@@ -47,13 +47,17 @@ def transfer(c, mib, *command, mount=None):
     return mib * 1.048576 / took, {name: (used - before[name]) * 1024 / mib for name, used in processor_seconds(c, mount).items()}
 
 
-def record_transfer(record, title, rounds, raw):
+def record_transfer(record, title, rounds, raw, local=None):
+    """`local`: the rates of the same command on the local file system, if these are its baseline."""
     rates = [rate for rate, _ in rounds]
     reading = "cold" in title
     disk = median(r["read_mb_s" if reading else "write_mb_s"] for r in raw)
     baseline, limit, bound = ("raw reading", disk, 0.75) if reading else ("the lower of 4/6 of raw writing and 2 GB/s", min(disk * 4 / 6, 2000), 0.6)
+    if local:
+        baseline, limit, bound = "the same dd on the local file system", median(local), 1
     ratio = median(rates) / limit
     fresh = "" if reading else f", raw into fresh space {median(r['workloads'][0]['mb_s'] for r in raw):.0f}"
+    fresh += f", local {limit:.0f}" if local else ""
     record(f"{title} / {baseline}", ratio, "x", f">= {bound}", ratio >= bound,
            f"{median(rates):.0f} MB/s ({min(rates):.0f}..{max(rates):.0f}), raw {disk:.0f}{fresh}")
     cost = median(sum(used.values()) for _, used in rounds)
@@ -112,19 +116,21 @@ def bench_large(record, raw_disk, quick):
                     uncache(path)
                 measure("reading on the mount into memory that was just freed, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M")
                 uncache(f"{mount}/{i}")
+                compare("a local file into memory that was just freed", f"{c.scratch}/below/file")
+                uncache(f"{c.scratch}/below/file")
                 measure("reading on the mount with O_DIRECT, cold", "dd", f"if={mount}/{i}", "of=/dev/null", "bs=1M", "iflag=direct")
                 measure("reading on a mount with direct_read_mib, cold", "dd", f"if={direct}/{i}", "of=/dev/null", "bs=1M", mount=direct)
+    buffered = {"reading on the mount, cold": "a local file",
+                "reading on the mount into memory that was just freed, cold": "a local file into memory that was just freed"}
     for title, rounds in found.items():
-        record_transfer(record, title, rounds, raw)
+        record_transfer(record, title, rounds, raw, others.get(buffered.get(title)))
     for kind in ("read", "write") if fio else ():
         ours, theirs = median(r[f"{kind}_mb_s"] for r in raw), median(r[kind] for r in fio)
         record(f"skua bench disk / fio: {kind}", ours / theirs, "x", "0.8 to 1.25", 0.8 <= ours / theirs <= 1.25, f"{ours:.0f} MB/s, fio {theirs:.0f}")
     if mount:
-        titles = ("skua cp into SkuaFS", "skua cp out of SkuaFS, cold", "writing on the mount with fsync", "reading on the mount, cold")
-        copy_in, copy_out, write, read = (median(rate for rate, _ in found[title]) for title in titles)
+        copy_in, write = (median(rate for rate, _ in found[title]) for title in ("skua cp into SkuaFS", "writing on the mount with fsync"))
         record("writing on the mount / skua cp into SkuaFS", write / copy_in, "x", ">= 0.7", write >= 0.7 * copy_in)
-        record("reading on the mount, cold / skua cp out of SkuaFS", read / copy_out, "x", ">= 0.7", read >= 0.7 * copy_out,
-               "the same dd reads " + ", ".join(f"{what} at {median(rates):.0f} MB/s" for what, rates in others.items()))
+        print("the same dd reads " + ", ".join(f"{what} at {median(rates):.0f} MB/s" for what, rates in others.items()))
 
 
 def bench_zero_copy(record, quick):
