@@ -6,6 +6,7 @@
 #   make sim SEED=n RUNS=m   m simulated runs from seed n      make sim SEED=n TRACE=1   one, told step by step
 #   make bench         figures with their bounds, into build/bench.json; make bench-record writes them to docs/
 #   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
+#   make scale         simulate 30,000 disks and 100,000 clients; RECORD=1 writes the figures to docs/
 #   make deps          install what is missing from Debian     make format, make lint
 #   make protocol     docs/protocol.md from the declarations
 #   make deb           a Debian package, build/skua_VERSION_ARCHITECTURE.deb
@@ -67,6 +68,7 @@ $(foreach l,core raft registry shard cdc blocks fuse,$(eval LIB_$(l) := $(call s
 LIB_cli    := $(call sources,client/cli)
 LIB_client := $(filter-out $(LIB_cli),$(call sources,client))
 LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
+LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
 LIBRARIES := core raft registry shard cdc blocks client cli fuse
 
 PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse
@@ -93,9 +95,9 @@ objects = $(patsubst %.cc,$(O)/obj/%.o,$(1))
 ifneq ($(JOIN),)
 # build/joined/units.mk names the compilation units of each library; make reads it anew when sources come or go.
 JOINED := build/joined
-JOINED_SOURCES := $(foreach l,$(LIBRARIES) sim,$(LIB_$(l)))
+JOINED_SOURCES := $(foreach l,$(LIBRARIES) sim scale,$(LIB_$(l)))
 $(JOINED)/units.mk: tools/join.py $(JOINED_SOURCES) $(sort $(dir $(JOINED_SOURCES))) | deps-quick
-	@python3 tools/join.py $(JOINED) $(foreach l,$(LIBRARIES) sim,$(l): $(LIB_$(l))) && touch $@
+	@python3 tools/join.py $(JOINED) $(foreach l,$(LIBRARIES) sim scale,$(l): $(LIB_$(l))) && touch $@
 -include $(JOINED)/units.mk
 # What a library is made of: a source that is gone is in none of them.
 unitList = $(JOINED)/$(1).list

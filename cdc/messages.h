@@ -103,6 +103,16 @@ struct Check {
     };
 };
 
+// From the registry's leader: the cluster has so many shards, and all of them know it. The number only grows.
+struct SetShards {
+    MESSAGE(9, SetShards)
+    SINCE(8)
+    u16 shards = 0;
+    std::vector<ShardId> crowded; // in order; they get no new directories
+    FIELDS(shards, crowded)
+    using Reply = Done;
+};
+
 // The leader's own: what a shard answered to a step, or what the walk up from a directory found.
 struct StepDone {
     MESSAGE(32, StepDone)
@@ -123,7 +133,8 @@ struct WalkDone {
     using Reply = Done;
 };
 
-using Request = std::variant<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, StepDone, WalkDone>;
+using Request =
+    std::variant<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, StepDone, WalkDone, SetShards>;
 
 struct CoordinatorConfig {
     ClusterId cluster;

@@ -66,4 +66,10 @@ struct MetaKey {
 };
 using Metas = store::Table<'m', MetaKey, Meta>;
 
+struct CrowdedRow {
+    std::vector<ShardId> shards; // as in SetShards
+    FIELDS(shards)
+};
+using Crowded = store::Table<'c', MetaKey, CrowdedRow>;
+
 } // namespace skua::cdc

@@ -1,9 +1,11 @@
 #include "cdc/state.h"
 
+#include <algorithm>
 #include "cdc/transaction.h"
 #include "core/base/probe.h"
 #include "core/net/rights.h"
 #include "core/wire/level.h"
+#include "raft/messages.h"
 
 namespace skua::cdc {
 
@@ -19,7 +21,8 @@ std::vector<EntryName> namesOf(const Request& request) {
         [](const auto& op) -> std::vector<EntryName> {
             using Op = std::remove_cvref_t<decltype(op)>;
             if constexpr (requires { Script<Op>::names(op); }) {
-                if constexpr (!kAsks<Op> && !std::is_same_v<Op, StepDone> && !std::is_same_v<Op, WalkDone>)
+                if constexpr (!kAsks<Op> && !std::is_same_v<Op, StepDone> && !std::is_same_v<Op, WalkDone> &&
+                              !std::is_same_v<Op, SetShards>)
                     return Script<Op>::names(op);
             }
             return {};
@@ -28,6 +31,26 @@ std::vector<EntryName> namesOf(const Request& request) {
 }
 
 bool hasShard(const store::Reader& r, ShardId shard) { return shard.value < metaOf(r).config.shards; }
+
+// Directories go round all shards that are not crowded, so that none fills up with them.
+ShardId shardOfDirectory(const store::Reader& r, u64 counter, u16 shards) {
+    const std::vector<ShardId> crowded = Crowded::get(r, {}).value_or(CrowdedRow{}).shards;
+    ShardId shard{static_cast<u16>(counter % (shards - crowded.size()))};
+    for (const ShardId skipped : crowded) shard.value += skipped <= shard;
+    return shard;
+}
+
+Result<Done> setShards(store::Transaction& t, Meta meta, const SetShards& op) {
+    const bool in_order = std::ranges::adjacent_find(op.crowded, std::ranges::greater_equal()) == op.crowded.end();
+    if (op.shards > kMostShards || op.crowded.size() >= op.shards || !in_order ||
+        (!op.crowded.empty() && op.crowded.back().value >= op.shards))
+        return Error(Code::Invalid, "these are not the shards of a cluster");
+    if (op.shards < meta.config.shards) return Done{};
+    meta.config.shards = op.shards;
+    Metas::put(t, {}, meta);
+    Crowded::put(t, {}, {op.crowded});
+    return Done{};
+}
 
 TxnId firstOf(const store::Reader& r, const EntryName& name) {
     TxnId first;
@@ -97,6 +120,7 @@ Result<> Coordinator::admit(const store::Reader&, raft::Time now, const raft::Co
     Request request;
     if (!wire::decode(c.body, request)) return Error(Code::Invalid, "the request does not decode");
     TRY_OK(raft::levelAllows(now, wire::levelOf(request)));
+    if (std::holds_alternative<SetShards>(request)) return c.server ? Result<>(Ok{}) : net::needsClusterKey();
     if (!c.own && !beginsTransaction(request)) return Error(Code::NotPermitted, "only a coordinator's leader says this");
     if (!c.own && (c.client.value == 0 || c.request.value == 0))
         return Error(Code::Invalid, "a transaction is answered later, to a client's request id");
@@ -112,6 +136,10 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
         return;
     }
     Meta meta = metaOf(t);
+    if (const auto* set = std::get_if<SetShards>(&request); set && c.server) {
+        out.answer = raft::answerOf(setShards(t, meta, *set));
+        return;
+    }
     if (beginsTransaction(request)) {
         if (auto ok = checkRequest(request); !ok) {
             out.answer = raft::Answer{ok.error(), {}};
@@ -127,9 +155,8 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
         row.request = c.request;
         row.body.value = c.body;
         if (std::holds_alternative<MakeDir>(request)) {
-            // Directories go round all shards, so that none fills up with them.
             const u64 counter = ++meta.last_directory;
-            row.dir = InodeId::make(InodeType::kDirectory, counter, ShardId{static_cast<u16>(counter % meta.config.shards)});
+            row.dir = InodeId::make(InodeType::kDirectory, counter, shardOfDirectory(t, counter, meta.config.shards));
         }
         const auto names = namesOf(request);
         for (const auto& name : names) Names::put(t, {name.dir, name.name, id}, {});
@@ -361,6 +388,11 @@ void Coordinator::heard(const store::Reader& r, raft::Time, u64 token, const Res
         }
     }
     leader.propose(wire::encode(Request{done}));
+}
+
+void Coordinator::summarize(const store::Reader& r, raft::GroupSummary& summary) const {
+    summary.shards = metaOf(r).config.shards;
+    summary.crowded = Crowded::get(r, {}).value_or(CrowdedRow{}).shards;
 }
 
 void Coordinator::format(store::Transaction& t, raft::Time, std::string_view config) {

@@ -41,6 +41,7 @@ public:
     void lead(const store::Reader& r, raft::Time now, raft::Leader& leader) override;
     void heard(const store::Reader& r, raft::Time now, u64 token, const Result<std::string>& reply,
                raft::Leader& leader) override;
+    void summarize(const store::Reader& r, raft::GroupSummary& summary) const override;
     void format(store::Transaction& t, raft::Time now, std::string_view config) override;
     void recovered(store::Transaction&) override;
     // Nothing here is in the order of wall time.

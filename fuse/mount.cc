@@ -25,6 +25,7 @@ fuse_entry_param Mount::entryOf(Node& node) {
     e.attr = vfs.attributes.statOf(node);
     e.attr_timeout = caches.attributeTimeout(node);
     e.entry_timeout = caches.nameTimeout(node);
+    nodeLimit.grown();
     return e;
 }
 

@@ -8,6 +8,7 @@
 #include "client/vfs/vfs.h"
 #include "fuse/cache/caches.h"
 #include "fuse/cache/directory_checks.h"
+#include "fuse/cache/node_limit.h"
 #include "fuse/cache/unlocking.h"
 #include "fuse/kernel/request.h"
 #include "fuse/options.h"
@@ -36,6 +37,7 @@ public:
     Repeats repeats{clock}, linkRepeats{clock};
     Caches caches{*this};
     DirectoryChecks directoryChecks{*this};
+    NodeLimit nodeLimit{*this};
     OpenFiles openFiles;
     Unlocking unlocking{*this};
 

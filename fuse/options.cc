@@ -72,7 +72,7 @@ Switches switchesOf(MountOptions& o) {
 
 const std::vector<std::string> kWithValues = {
     "attr_timeout", "entry_timeout", "negative_timeout", "timeout", "depth",   "dirty_mib", "direct_read_mib",
-    "max_read",     "durable",       "monitor",          "fsname",  "subtype", "loops"};
+    "max_read",     "durable",       "monitor",          "fsname",  "subtype", "loops",     "names_mib"};
 
 Result<> takeValue(MountOptions& o, const std::string& name, const std::string& value) {
     if (name.ends_with("timeout")) {
@@ -90,6 +90,9 @@ Result<> takeValue(MountOptions& o, const std::string& name, const std::string& 
         o.loops = static_cast<unsigned>(loops);
     } else if (name == "dirty_mib") {
         TRY(o.dirty_mib, parseWhole(value, kInMib));
+    } else if (name == "names_mib") {
+        TRY(o.names_mib, parseWhole(value, kInMib));
+        if (o.names_mib == 0) return Error(Code::Invalid, "write at least 1");
     } else if (name == "direct_read_mib") {
         TRY(o.direct_read, parseAmount(value, kInMib));
     } else if (name == "max_read") {
@@ -159,6 +162,7 @@ std::string optionHelp() {
            "  soft                calls fail with EIO if servers do not respond for `timeout` seconds\n"
            "  timeout=S           for soft, in seconds (default: 30)\n"
            "  dirty_mib=N         how many MiB of unstored changes are kept in memory (default: 256)\n"
+           "  names_mib=N         how many MiB of names and attributes are kept in memory (default: 256)\n"
            "  monitor=ADDRESS     as --monitor, for /etc/fstab\n"
            "  writeback           accepted, but without effect\n"
            "  cached              also uses the kernel's page cache for files that are being written\n"

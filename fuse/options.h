@@ -13,6 +13,7 @@ struct MountOptions : vfs::Options {
     enum class Transport : u8 { kAutomatic, kIoUring, kDevFuse } transport{};
     unsigned depth = 32; // requests in flight per queue
     unsigned loops = 0;  // as in ProcessOptions
+    u64 names_mib = 256; // node_limit.h
     bool zero_copy = true;
     bool pin = false; // the main loop, to one CPU
     double entry_timeout = 1, negative_timeout = 0;

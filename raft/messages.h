@@ -58,6 +58,17 @@ struct GroupStatus {
     std::vector<u64> shut_out; // stores that the group has left behind (RecoverGroup)
     FIELDS(group, leading, term, last, committed, applied, flushed, age, trouble, last_term, voters, shut_out)
 };
+// What a group's leader tells the registry with every heartbeat (StateMachine::summarize).
+struct GroupSummary {
+    GroupId group;
+    u32 level = 0;
+    u16 shards = 0;                 // how many the cluster has, as far as this group knows
+    bool garbage = false;           // a shard has blocks for a running disk to erase
+    bool repairs = false;           // a shard has blocks to be written again
+    u64 inodes = 0;                 // of a shard
+    std::vector<ShardId> crowded{}; // the coordinator puts no new directories there
+    FIELDS(group, level, shards, garbage, repairs, inodes, crowded)
+};
 // Since the process started (raft/host/admission.h).
 struct RequestCounts {
     u64 admitted = 0;

@@ -10,6 +10,7 @@
 // answer is still stored), unless Outcome::keep. Bytes that do not decode are answered Invalid.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -22,6 +23,8 @@
 #include "core/wire/codec.h"
 
 namespace skua::raft {
+
+struct GroupSummary; // messages.h
 
 // The two times of a log entry (docs/consistency.md, "Time"); for queries: as an entry made now would have.
 struct Time {
@@ -111,6 +114,14 @@ public:
     virtual bool background(std::string_view) const { return false; }
     // Do idle clients send this read? It does not make an idle group log its age.
     virtual bool routine(std::string_view) const { return false; }
+    // May a follower answer this read, from rows that are a moment old?
+    virtual bool anyMemberAnswers(std::string_view) const { return false; }
+    // May query(), admit() and apply() be tried with only the rows in the cache? If a row is missing, the host discards the
+    // outcome, runs prefetch() on another thread, and calls them again. The first call must then have done no harm.
+    virtual bool waitsForRows(std::string_view) const { return false; }
+    // Returns a job that reads the rows of this request. It owns all that it uses, and its writes are thrown away.
+    using Prefetch = std::function<void(store::Transaction&)>;
+    virtual Prefetch prefetch(Time, const Command&) const { return {}; }
     // A client of an earlier release has sent a request. This may change only what a leader remembers.
     virtual void sawOlderClient(u32 /*protocol*/) {}
     // Asked after each request. True: a read that waits may have an answer now, although nothing was applied.
@@ -129,6 +140,8 @@ public:
     // it is busy().
     virtual void lead(const store::Reader&, Time, Leader&) {}
     virtual bool busy() const { return false; }
+    // Fills in what the registry should know. The host calls it about once a second, and has set `group` and `level`.
+    virtual void summarize(const store::Reader&, GroupSummary&) const {}
     virtual void heard(const store::Reader&, Time, u64 token, const Result<std::string>& reply, Leader&) {
         (void)token;
         (void)reply;

@@ -13,6 +13,8 @@ namespace skua::registry {
 
 namespace {
 
+// Each change of the map makes the leader propose again what is not applied yet, so it proposes only so many at a time.
+constexpr u16 kAssignedTogether = 64;
 constexpr const char* kLost =
     "The servers have data, but this registry is new and does not know it. If the registry's data is lost, stop all registry "
     "servers "
@@ -27,7 +29,7 @@ std::vector<ServerRow> serversOf(const store::Reader& r, ServerRole role) {
     return found;
 }
 
-std::string machineConfig(const Meta& meta, GroupId group) {
+std::string machineConfig(const store::Reader& r, const Meta& meta, GroupId group) {
     if (kindOf(group) == GroupKind::kCoordinator) {
         cdc::CoordinatorConfig config;
         config.cluster = meta.config.cluster;
@@ -39,6 +41,8 @@ std::string machineConfig(const Meta& meta, GroupId group) {
     config.shard = ShardId{numberOf(group)};
     config.shards = meta.config.shards;
     config.policy = meta.config.policy;
+    // An added shard knows itself by its number, which is not below `shards`. It hears the new count with all others (growth.h).
+    if (const auto adding = Adding::get(r, {}); adding && config.shard.value >= config.shards) config.policy = adding->policy;
     return wire::encode(config);
 }
 
@@ -70,6 +74,7 @@ void Registry::lead(const store::Reader& r, raft::Time now, raft::Leader& leader
     spreadLeaders(r, now, leader);
     nameClocks(r, now, leader);
     raiseLevel(r, now, leader);
+    growth_.lead(r, meta, summaries_, now, leader, lastToken_);
 }
 
 void Registry::raiseLevel(const store::Reader& r, raft::Time now, raft::Leader& leader) {
@@ -78,36 +83,61 @@ void Registry::raiseLevel(const store::Reader& r, raft::Time now, raft::Leader& 
     if (const auto due = levels_.next(r, now.age)) leader.propose(wire::encode(Request{*due}));
 }
 
+std::vector<ServerRow> Registry::serversForShards(const Moves& all) const {
+    std::vector<ServerRow> servers;
+    for (const auto& [_, host] : all.hosts)
+        if (host.row.role == ServerRole::kShard && host.takes && host.steady_ns > 0) servers.push_back(host.row);
+    return servers;
+}
+
+// New shards get as many members as the first one has.
+Result<> Registry::admitShards(const store::Reader& r, Age now) const {
+    const Moves all = lookAtMoves(r, now);
+    const auto first = all.groups.find(groupOf(kRoot.shard()));
+    const std::size_t needed = std::min<std::size_t>(all.replicas, first == all.groups.end() ? 1 : first->second.members.size());
+    const std::size_t able = serversForShards(all).size();
+    if (able >= needed) return Ok{};
+    if (now.value <= startedAt_.value + kUpWithin) return Error(Code::Busy, "the registry has not heard all servers yet");
+    return Error(Code::Conflict, fmt::format("new shards need {} shard servers that run and have room, but there are {}; "
+                                             "`skua status` says which are missing",
+                                             needed, able));
+}
+
 // Every group without members gets `replicas` of the servers of its role, spread evenly. Where so many do not come, those that
 // are there make a beginning, and mendGroups() takes in the others. A local cluster starts all of them at once.
+// Added shards go to the running servers that have the fewest groups.
 void Registry::assignGroups(const store::Reader& r, const Meta& meta, raft::Time now, raft::Leader& leader) {
     const u32 replicas = std::max<u32>(1, meta.config.replicas);
     const bool waits = meta.config.local || now.age.value < startedAt_.value + kAwaitServersNs;
-    for (ServerRole role : {ServerRole::kCoordinator, ServerRole::kShard}) {
-        const u16 count = role == ServerRole::kShard ? meta.config.shards : 1;
+    const u16 shards = meta.config.shards, wanted = wantedShards(r, meta);
+    const auto assign = [&](GroupKind kind, u16 from, u16 to, bool added) {
+        std::optional<Moves> all;
         std::vector<ServerRow> servers;
-        for (u16 n = 0; n < count; n++) {
-            const GroupId id = role == ServerRole::kShard ? groupOf(ShardId{n}) : kCoordinatorGroup;
+        for (u16 n = from, unassigned = 0; n < to && unassigned < kAssignedTogether; n++) {
+            const GroupId id = groupOf(kind, n);
             if (Groups::has(r, {id})) continue;
+            unassigned++;
             if (auto at = assigned_.find(id); at != assigned_.end() && at->second == meta.version) continue;
-            if (servers.empty()) servers = serversOf(r, role);
-            if (servers.empty() || (servers.size() < replicas && waits)) break;
+            if (!all) all = lookAtMoves(r, now.age);
+            if (servers.empty()) servers = added ? serversForShards(*all) : serversOf(r, roleOf(id));
+            const bool listens = now.age.value <= startedAt_.value + kUpWithin;
+            if (servers.empty() || (servers.size() < replicas && (added ? listens : waits))) break;
             SetGroup set;
             set.group.id = id;
-            for (u32 i = 0; i < std::min<std::size_t>(replicas, servers.size()); i++) {
-                const ServerRow& server = servers[(n + i) % servers.size()];
-                set.group.members.push_back({server.id, server.store});
-            }
+            set.group.members = chooseMembers(servers, replicas, n, all->copies);
             assigned_[id] = meta.version;
             leader.propose(wire::encode(Request{set}));
         }
-    }
+    };
+    assign(GroupKind::kCoordinator, 0, 1, false);
+    assign(GroupKind::kShard, 0, shards, false);
+    assign(GroupKind::kShard, shards, wanted, true);
 }
 
 // Members of a group that is not formatted yet are told, until each has said yes. One that came back empty meanwhile is not that
 // member any more: a majority will do, and mendGroups() takes it in as it is now. True: all groups are there and formatted.
 bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time now, raft::Leader& leader) {
-    u32 formatted = 0;
+    u32 formatted = 0, finished = 0;
     Groups::scan(r, Groups::All{}, [&](const GroupKey& key, const GroupRow& row) {
         formatted += row.formatted && key.id != kRegistryGroup;
         if (row.formatted) return true;
@@ -119,6 +149,10 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
             if (t.done) continue;
             auto server = Servers::get(r, {member.server});
             if (server && member.store != 0 && server->store != member.store) continue;
+            const auto beat = heard_.find(member.server);
+            const Age last = std::max(startedAt_, beat == heard_.end() ? Age{} : beat->second.at);
+            const bool added = kindOf(key.id) == GroupKind::kShard && numberOf(key.id) >= meta.config.shards;
+            if (added && now.age.value > last.value + kGoneNs) continue; // it gets the log from the others if it returns
             all = false;
             if (!server || t.token != 0 || now.age < t.not_before) continue;
             raft::Format format;
@@ -126,11 +160,11 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
             format.group = key.id;
             format.members = row.members;
             format.made = row.made;
-            format.config.value = machineConfig(meta, key.id);
+            format.config.value = machineConfig(r, meta, key.id);
             t.token = ++lastToken_;
             leader.tellHost(server->address.text, wire::encode(raft::HostRequest{format}), t.token);
         }
-        if (all && done > row.members.size() / 2) {
+        if (all && done > row.members.size() / 2 && finished++ < kAssignedTogether) {
             if (auto at = assigned_.find(key.id); at == assigned_.end() || at->second != meta.version) {
                 assigned_[key.id] = meta.version;
                 SetGroup set;
@@ -141,10 +175,11 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
         }
         return true;
     });
-    return formatted == meta.config.shards + 1u;
+    return formatted == wantedShards(r, meta) + 1u;
 }
 
 void Registry::heard(const store::Reader&, raft::Time now, u64 token, const Result<std::string>& reply, raft::Leader&) {
+    growth_.heard(token, now.age);
     for (auto& [_, t] : mending_) {
         if (t.token != token) continue;
         t.token = 0;

@@ -38,7 +38,7 @@ int main(int argc, char** argv) {
     flags.flag("--format", format, "Make the registry of a new cluster; no effect if it exists");
     flags.flag("--local", local,
                "With --format: the cluster is on one machine (disks are dead after 30 s, past versions are kept for 1 hour)");
-    flags.option("--shards", shards, "With --format: number of metadata shards; cannot be changed later");
+    flags.option("--shards", shards, "With --format: number of metadata shards; `skua admin add-shards` adds more later");
     flags.option("--replicas", replicas,
                  "With --format: number of copies of the metadata, 1 to 7; while fewer servers run, groups have fewer members. "
                  "0: 3, or as many as `registry` names if these are more; 1 if --local");
@@ -60,7 +60,7 @@ int main(int argc, char** argv) {
         std::fprintf(stderr, "skua-registry: --dead-after must be at least 5 seconds, because servers restart now and then\n");
         return 2;
     }
-    if (format && (shards < 1 || shards > 4096 || replicas > kMostReplicas || domains < 1)) {
+    if (format && (shards < 1 || shards > kMostShards || replicas > kMostReplicas || domains < 1)) {
         std::fprintf(stderr, "skua-registry: use 1 to 4096 --shards, 1 to 7 --replicas, and at least 1 for --domains\n");
         return 2;
     }

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 #include <map>
+#include <numeric>
 #include <optional>
 #include <variant>
 #include "core/base/message.h"
@@ -124,19 +125,28 @@ struct RegisterDisk {
         FIELDS(id, incarnation, state)
     };
 };
+// The shards that a block server should ask for work.
+struct Work {
+    std::vector<ShardId> garbage, repairs;
+    FIELDS(garbage, repairs)
+};
 struct Heartbeat {
     MESSAGE(3, Heartbeat)
     ServerId server;
     Incarnation incarnation;
     std::vector<DiskHint> disks;
     std::vector<GroupId> leads;
-    Wall wall;                    // the sender's: over 10 minutes off is refused
-    std::vector<GroupRow> groups; // of those it leads: whose members the map does not have
-    bool low = false;             // its metadata disk has little room: it shall lead nothing that another can
-    FIELDS(server, incarnation, disks, leads, wall, groups, low)
+    Wall wall;                                   // the sender's: over 10 minutes off is refused
+    std::vector<GroupRow> groups;                // of those it leads: whose members the map does not have
+    bool low = false;                            // its metadata disk has little room: it shall lead nothing that another can
+    std::vector<raft::GroupSummary> summaries{}; // of the groups that it leads
+    FIELDS(server, incarnation, disks, leads, wall, groups, low, summaries)
+    GROWN(8, 7)
     struct Reply {
         MapVersion version;
-        FIELDS(version)
+        std::optional<Work> work{}; // for block servers; none: any shard may have work
+        FIELDS(version, work)
+        GROWN(8, 1)
     };
 };
 // Answers when the version is newer than `since` (or at once with wait false).
@@ -151,6 +161,67 @@ struct GetMap {
         std::vector<ServerHint> servers;
         FIELDS(map, disks, servers)
     };
+};
+// One step from a map to a later one.
+struct MapChange {
+    ClusterMap rows; // the later map, with only the servers, disks and groups that are new or different
+    std::vector<ServerId> gone_servers;
+    std::vector<BlockServiceId> gone_disks;
+    FIELDS(rows, gone_servers, gone_disks)
+};
+// Which hints a caller has.
+struct HintMark {
+    u64 leader = 0; // drawn by each leader of the registry
+    u64 number = 0;
+    FIELDS(leader, number)
+};
+// As GetMap, but the answer has only what has changed (map_client.h). Any member answers one that waits and wants no hints.
+// An earlier release answers Invalid or NotPermitted.
+struct GetChanges {
+    MESSAGE(14, GetChanges)
+    MapVersion since;
+    bool wait = false;
+    std::optional<HintMark> hints{}; // none: the caller wants no hints
+    bool servers = false;            // it wants the hints of servers, even if only their times have changed
+    FIELDS(since, wait, hints, servers)
+    struct Reply {
+        std::optional<ClusterMap> map;  // if the changes since that version are not known
+        std::vector<MapChange> changes; // the oldest first
+        u64 sum = 0;                    // of the map after them
+        HintMark mark;
+        bool all_disks = false;
+        std::vector<DiskHint> disks;
+        std::vector<ServerHint> servers; // all, or none
+        FIELDS(map, changes, sum, mark, all_disks, disks, servers)
+    };
+};
+// How full the shards are, by reports that are a second old. NotSupported below level 8.
+struct GetShards {
+    MESSAGE(15, GetShards)
+    FIELDS()
+    struct Reply {
+        std::vector<u64> inodes; // by shard; empty: a new leader has not heard of all shards yet
+        u16 wanted = 0;          // including those that are being added
+        u16 used = 0;            // by the coordinator, for new directories; 0: not known
+        FIELDS(inodes, wanted, used)
+    };
+};
+// The shards that have clearly more inodes than the others. New directories should go elsewhere.
+inline std::vector<ShardId> crowdedShards(const std::vector<u64>& inodes) {
+    constexpr u64 kHarmless = 10'000; // inodes more than the others
+    const u64 mean = std::accumulate(inodes.begin(), inodes.end(), u64{0}) / std::max<std::size_t>(inodes.size(), 1);
+    std::vector<ShardId> crowded;
+    for (std::size_t i = 0; i < inodes.size(); i++)
+        if (inodes[i] > mean + mean / 4 + kHarmless) crowded.push_back({static_cast<u16>(i)});
+    return crowded;
+}
+// The cluster shall have `to` shards (growth.h). Conflict: it does not have `from`, or other shards are being added.
+struct AddShards {
+    MESSAGE(16, AddShards)
+    SINCE(8)
+    u16 from = 0, to = 0;
+    FIELDS(from, to)
+    using Reply = Done;
 };
 struct SetDisk {
     MESSAGE(5, SetDisk)
@@ -291,9 +362,18 @@ struct SetLevel {
     FIELDS(level, ready)
     using Reply = Done;
 };
+// The groups of the added shards work, and the map shows them from now on.
+struct OpenShards {
+    MESSAGE(35, OpenShards)
+    SINCE(8)
+    u16 shards = 0;
+    FIELDS(shards)
+    using Reply = Done;
+};
 
-using Request = std::variant<Register, RegisterDisk, Heartbeat, GetMap, SetDisk, SetDefaultPolicy, SetGroup, ReplaceServer,
-                             AbandonCopies, Check, Announce, GetLevels, Upgrade, Decide, DropServer, SetLevel>;
+using Request =
+    std::variant<Register, RegisterDisk, Heartbeat, GetMap, SetDisk, SetDefaultPolicy, SetGroup, ReplaceServer, AbandonCopies,
+                 Check, Announce, GetLevels, Upgrade, Decide, DropServer, SetLevel, GetChanges, GetShards, AddShards, OpenShards>;
 
 // Format's config for the registry's own group.
 struct RegistryConfig {

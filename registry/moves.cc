@@ -26,13 +26,13 @@ bool isBeingMended(const Moves& all, const GroupRow& group) {
     });
 }
 
+u32 risksBetween(const ServerRow& a, const ServerRow& b) { return u32{a.domain == b.domain} + u32{machineOf(a) == machineOf(b)}; }
+
 // How often the server shares a failure domain or a machine with the voters that stay.
 u32 sharedRisks(const Moves& all, const GroupRow& group, const raft::Member& from, const ServerRow& server) {
     u32 shared = 0;
-    for (const raft::Member& m : group.members) {
-        const ServerRow& other = all.host(m.server).row;
-        if (m != from) shared += u32{other.domain == server.domain} + u32{machineOf(other) == machineOf(server)};
-    }
+    for (const raft::Member& m : group.members)
+        if (m != from) shared += risksBetween(all.host(m.server).row, server);
     return shared;
 }
 
@@ -80,6 +80,26 @@ bool isCalm(const Moves& all, ServerRole role, u64 for_ns) {
 ServerRole roleOf(GroupId group) {
     if (group == kRegistryGroup) return ServerRole::kRegistry;
     return group == kCoordinatorGroup ? ServerRole::kCoordinator : ServerRole::kShard;
+}
+
+std::vector<raft::Member> chooseMembers(const std::vector<ServerRow>& servers, u32 replicas, std::size_t first,
+                                        std::map<ServerId, u32>& copies) {
+    std::vector<const ServerRow*> left, chosen;
+    for (std::size_t i = 0; i < servers.size(); i++) left.push_back(&servers[(first + i) % servers.size()]);
+    const auto cost = [&](const ServerRow* server) {
+        u32 shared = 0;
+        for (const ServerRow* other : chosen) shared += risksBetween(*other, *server);
+        return std::pair(shared, copies[server->id]);
+    };
+    std::vector<raft::Member> members;
+    while (!left.empty() && members.size() < replicas) {
+        const auto best = std::ranges::min_element(left, {}, cost);
+        members.push_back({(*best)->id, (*best)->store});
+        copies[(*best)->id]++;
+        chosen.push_back(*best);
+        left.erase(best);
+    }
+    return members;
 }
 
 const Host& Moves::host(ServerId id) const {

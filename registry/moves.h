@@ -37,6 +37,11 @@ struct Move {
 ServerRole roleOf(GroupId group);
 inline std::string machineOf(const ServerRow& server) { return server.address.text.substr(0, server.address.text.rfind(':')); }
 
+// The members of a new group: servers on different machines and in different failure domains where that is possible, then those
+// with the fewest `copies`, which it counts up, then the next ones from number `first` on.
+std::vector<raft::Member> chooseMembers(const std::vector<ServerRow>& servers, u32 replicas, std::size_t first,
+                                        std::map<ServerId, u32>& copies);
+
 // One look at the cluster. Its functions are pure.
 struct Moves {
     std::map<ServerId, Host> hosts;

@@ -76,6 +76,13 @@ struct LevelRow {
     FIELDS(level, ready)
 };
 using ClusterLevel = store::Table<'l', MetaKey, LevelRow>;
+// Shards that are being added (growth.h).
+struct AddingRow {
+    u16 shards = 0; // of the cluster afterwards
+    Policy policy;  // for their first log entry, which must be the same for every member
+    FIELDS(shards, policy)
+};
+using Adding = store::Table<'a', MetaKey, AddingRow>;
 // No recovery (Registry::recovered) loses so many registrations.
 inline constexpr u32 kMostLost = 1000;
 using Metas = store::Table<'m', MetaKey, Meta>;

@@ -10,9 +10,10 @@ namespace {
 template <class T, class... Others>
 constexpr bool kIsOneOf = (std::is_same_v<T, Others> || ...);
 template <class T>
-constexpr bool kLogged = !kIsOneOf<T, GetMap, Check, GetLevels, Heartbeat, Announce, Upgrade>;
+constexpr bool kLogged = !kIsOneOf<T, GetMap, GetChanges, GetShards, Check, GetLevels, Heartbeat, Announce, Upgrade>;
 bool leadersOwn(const Request& r) {
-    return std::holds_alternative<Decide>(r) || std::holds_alternative<DropServer>(r) || std::holds_alternative<SetLevel>(r);
+    return std::holds_alternative<Decide>(r) || std::holds_alternative<DropServer>(r) || std::holds_alternative<SetLevel>(r) ||
+           std::holds_alternative<OpenShards>(r);
 }
 } // namespace
 
@@ -58,7 +59,7 @@ ClusterMap mapOf(const store::Reader& rows, const Meta& meta) {
         return true;
     });
     Groups::scan(rows, Groups::All{}, [&](const GroupKey&, const GroupRow& row) {
-        map.groups.push_back(row);
+        if (kindOf(row.id) != GroupKind::kShard || numberOf(row.id) < map.shards) map.groups.push_back(row);
         return true;
     });
     return map;
@@ -68,6 +69,8 @@ raft::StateMachine::Class Registry::classify(std::string_view body) const {
     if (body.empty()) return Class::kQuery;
     switch (static_cast<u8>(body[0])) {
         case GetMap::kTag:
+        case GetChanges::kTag:
+        case GetShards::kTag:
         case Check::kTag:
         case GetLevels::kTag: return Class::kQuery;
         case Heartbeat::kTag:
@@ -80,13 +83,24 @@ raft::StateMachine::Class Registry::classify(std::string_view body) const {
 }
 
 // A mount neither registers nor has heartbeats.
-bool Registry::clientsMayAsk(std::string_view body) const { return net::isOneOf<GetMap, Check, GetLevels>(body); }
+bool Registry::clientsMayAsk(std::string_view body) const {
+    return net::isOneOf<GetMap, GetChanges, GetShards, Check, GetLevels>(body);
+}
+
+bool Registry::routine(std::string_view body) const { return net::isOneOf<GetMap, GetChanges, GetShards>(body); }
+
+bool Registry::anyMemberAnswers(std::string_view body) const {
+    GetChanges get;
+    return net::isOneOf<GetChanges>(body) && wire::decode(body.substr(1), get) && get.wait && !get.hints;
+}
 
 Result<> Registry::admit(const store::Reader& r, raft::Time now, const raft::Command& c) {
     Request request;
     if (!wire::decode(c.body, request)) return Error(Code::Invalid, "the request does not decode");
     if (leadersOwn(request) && !c.own) return Error(Code::NotPermitted, "only a registry's leader decides");
     if (!c.server && !clientsMayAsk(c.body)) return net::needsClusterKey();
+    TRY_OK(raft::levelAllows(now, std::holds_alternative<AddShards>(request) ? AddShards::kSince : kOldestLevel));
+    if (std::holds_alternative<AddShards>(request)) return admitShards(r, now.age);
     if (const auto* server = std::get_if<Register>(&request)) registered_[server->name] = now.age;
     if (const auto* replace = std::get_if<ReplaceServer>(&request)) return admitReplacement(r, now.age, *replace);
     return Ok{};
@@ -123,6 +137,8 @@ std::optional<raft::Answer> Registry::query(const store::Reader& r, raft::Time n
     if (!wire::decode(c.body, request)) return raft::Answer{Code::Invalid, {}};
     if (std::holds_alternative<Check>(request)) return raft::Answer{{}, wire::encode(Check::Reply{problems(r)})};
     if (std::holds_alternative<GetLevels>(request)) return raft::Answer{{}, wire::encode(levels_.report(r, now.age))};
+    if (std::holds_alternative<GetShards>(request)) return raft::answerOf(shards(r, now));
+    if (const auto* get = std::get_if<GetChanges>(&request)) return changes(r, now.age, *get, last);
     auto* get = std::get_if<GetMap>(&request);
     if (!get) return raft::Answer{Code::Invalid, {}};
     const Meta meta = metaOf(r);
@@ -133,6 +149,32 @@ std::optional<raft::Answer> Registry::query(const store::Reader& r, raft::Time n
     reply.disks = diskHints(r, now.age);
     reply.servers = serverHints(r, now.age);
     return raft::Answer{{}, wire::encode(reply)};
+}
+
+std::optional<raft::Answer> Registry::changes(const store::Reader& r, Age now, const GetChanges& get, bool last) {
+    const Meta meta = metaOf(r);
+    const bool newer = get.since < meta.version;
+    // The feed must see the version with which a caller waits. Otherwise the next change would go to it as a whole map.
+    if (maps_.map().version != meta.version)
+        if (ClusterMap map = mapOf(r, meta); !r.failed()) maps_.update(std::move(map));
+    if (!newer && get.wait && !last) return std::nullopt;
+    if (get.hints && hints_.due(meta.version, now)) {
+        std::vector<DiskHint> disks = diskHints(r, now);
+        std::vector<ServerHint> servers = serverHints(r, now);
+        if (!r.failed()) hints_.update(meta.version, now, std::move(disks), std::move(servers));
+    }
+    GetChanges::Reply reply;
+    if (newer) maps_.answer(get.since, reply);
+    if (get.hints) hints_.answer(*get.hints, get.servers, reply);
+    return raft::Answer{{}, wire::encode(reply)};
+}
+
+Result<GetShards::Reply> Registry::shards(const store::Reader& r, raft::Time now) const {
+    TRY_OK(raft::levelAllows(now, levelFor(Feature::kSummaries)));
+    const Meta meta = metaOf(r);
+    const raft::GroupSummary* coordinator = summaries_.of(kCoordinatorGroup, now.age);
+    return GetShards::Reply{summaries_.inodes(meta.config.shards), wantedShards(r, meta),
+                            coordinator ? coordinator->shards : u16{0}};
 }
 
 raft::Answer Registry::tell(const store::Reader& r, raft::Time now, const raft::Command& c, raft::Leader& leader) {
@@ -159,7 +201,7 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
     if (beat.incarnation < least && server->incarnation >= least)
         return {Error(Code::NotFound, "this server has not registered since the registry was recovered"), {}};
     if (beat.incarnation != server->incarnation) return {Error(Code::Stale, "a newer process of this name has registered"), {}};
-    if (beat.disks.size() > 4096 || beat.leads.size() > 8192 || beat.groups.size() > 64)
+    if (beat.disks.size() > 4096 || beat.leads.size() > 8192 || beat.summaries.size() > 8192 || beat.groups.size() > 64)
         return {Error(Code::TooLarge, "a heartbeat is too large"), {}};
     levels_.beat(beat.server, now.age);
     Heard& heard = heard_[beat.server];
@@ -179,8 +221,12 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
         if (told.up) d.up_at = now.age;
     }
     for (const GroupRow& told : beat.groups) noteMembers(r, told, leader);
+    for (const raft::GroupSummary& summary : beat.summaries) summaries_.hear(summary, now.age);
+    const Meta meta = metaOf(r);
     Heartbeat::Reply reply;
-    reply.version = metaOf(r).version;
+    reply.version = meta.version;
+    if (server->role == ServerRole::kBlocks && now.has(Feature::kSummaries))
+        reply.work = summaries_.work(meta.config.shards, now.age);
     return {{}, wire::encode(reply)};
 }
 
@@ -224,8 +270,9 @@ std::vector<ServerHint> Registry::serverHints(const store::Reader& r, Age now) c
     return hints;
 }
 
-void Registry::started(const store::Reader&, raft::Time now, raft::Leader&) {
+void Registry::started(const store::Reader&, raft::Time now, raft::Leader& leader) {
     stopped();
+    hints_ = HintFeed(leader.random().next());
     startedAt_ = now.age;
     levels_.begin(now.age);
 }
@@ -248,6 +295,9 @@ void Registry::stopped() {
     settled_ = {};
     levelsAt_ = {};
     levels_.end();
+    hints_ = HintFeed();
+    summaries_ = {};
+    growth_ = {};
 }
 
 void Registry::format(store::Transaction& t, raft::Time, std::string_view config) {

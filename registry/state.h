@@ -1,6 +1,6 @@
 // Registry: the topology, agreed. Asked rarely, never on the path of a read or write.
 //
-//   servers and disks register ──► rows, version + 1 ──► everybody's GetMap is answered
+//   servers and disks register ──► rows, version + 1 ──► everybody's GetChanges is answered (feeds.h)
 //   heartbeats, every second ──► the leader's memory ──► up or not (hints), and after long silence Decide
 //   servers of a role are there ──► SetGroup ──► Format told to the members ──► SetGroup formatted
 //
@@ -10,6 +10,8 @@
 #include <map>
 #include <set>
 #include "raft/state_machine.h"
+#include "registry/feeds.h"
+#include "registry/growth.h"
 #include "registry/levels.h"
 #include "registry/moves.h"
 #include "registry/schema.h"
@@ -36,6 +38,8 @@ public:
     void sawOlderClient(u32 protocol) override { levels_.sawClient(protocol); }
     Class classify(std::string_view body) const override;
     bool clientsMayAsk(std::string_view body) const override;
+    bool routine(std::string_view body) const override;
+    bool anyMemberAnswers(std::string_view body) const override;
     Result<> admit(const store::Reader& r, raft::Time now, const raft::Command& c) override;
     void apply(store::Transaction& t, raft::Time now, const raft::Command& c, raft::Outcome& out) override;
     std::optional<raft::Answer> query(const store::Reader& r, raft::Time now, const raft::Command& c, bool last) override;
@@ -68,6 +72,10 @@ private:
         bool done = false;
         Age not_before;
     };
+    std::optional<raft::Answer> changes(const store::Reader& r, Age now, const GetChanges& get, bool last);
+    Result<GetShards::Reply> shards(const store::Reader& r, raft::Time now) const;
+    std::vector<ServerRow> serversForShards(const Moves& all) const;
+    Result<> admitShards(const store::Reader& r, Age now) const;
     void assignGroups(const store::Reader& r, const Meta& meta, raft::Time now, raft::Leader& leader);
     bool formatGroups(const store::Reader& r, const Meta& meta, raft::Time now, raft::Leader& leader);
     void raiseLevel(const store::Reader& r, raft::Time now, raft::Leader& leader);
@@ -88,6 +96,7 @@ private:
     std::vector<ServerHint> serverHints(const store::Reader& r, Age now) const;
 
     const DeadSettings dead_;
+    MapFeed maps_;
 
     // The leader's memory; empty without leadership.
     std::map<ServerId, Heard> heard_;
@@ -103,6 +112,9 @@ private:
     MapVersion mendedFor_; // every group of this version has the members that it shall have
     Age startedAt_, clocksAt_, levelsAt_;
     Levels levels_;
+    HintFeed hints_;
+    Summaries summaries_;
+    Growth growth_;
     std::set<ServerId> clocksOff_;     // named as such
     bool unknownGroups_ = false;       // servers have them, of another registry
     BlockServiceId unknownDisk_;       // the highest number that a disk has come with

@@ -49,6 +49,12 @@ struct Context {
 inline bool isHere(const ShardConfig& config, InodeId id) { return id.shard() == config.shard; }
 inline bool isHere(const ShardConfig& config, ContentId id) { return id.shard() == config.shard; }
 
+// How many shards the cluster has.
+u16 shardCount(const store::Reader& rows, const ShardConfig& config);
+inline bool isShard(const Context& ctx, ShardId shard) {
+    return shard.value < ctx.config.shards || shard.value < shardCount(ctx.rows, ctx.config);
+}
+
 // Invalid: the id is malformed, or another shard owns the content.
 Result<> checkIsHere(const ShardConfig& config, ContentId id);
 

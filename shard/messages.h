@@ -603,6 +603,15 @@ struct Delivered {
     using Reply = Done;
 };
 
+// From the registry's leader: the cluster has so many shards now. The number only grows.
+struct SetShardCount {
+    MESSAGE(116, SetShardCount)
+    SINCE(8)
+    u16 shards = 0;
+    FIELDS(shards)
+    using Reply = Done;
+};
+
 using Request =
     std::variant<Lookup, GetAttr, ReadDir, Open, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions, PastContents,
                  ListPast, Fate, ServiceContents, TakeGarbage, Usage, Check, GetPolicy, CheckTotals, OpenNamed, Endangered,
@@ -612,14 +621,14 @@ using Request =
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
                  ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                 CountUncommitted, TakeLease, LeasedNames>;
+                 CountUncommitted, TakeLease, LeasedNames, FindGarbage, SetShardCount>;
 
 // Format's config.
 struct ShardConfig {
     ClusterId cluster;
     ShardId shard;
-    u16 shards = 0;
-    Policy policy; // complete: what the root resolves to
+    u16 shards = 0; // of the cluster, when this shard was made
+    Policy policy;  // complete: what the root resolves to
     FIELDS(cluster, shard, shards, policy)
 };
 

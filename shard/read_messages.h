@@ -185,6 +185,16 @@ struct ServiceContents {
         FIELDS(contents, end)
     };
 };
+// Which of these disks TakeGarbage has blocks for. A block server asks it when the registry says that the shard has garbage.
+struct FindGarbage {
+    MESSAGE(49, FindGarbage)
+    std::vector<BlockServiceId> disks; // at most 4096
+    FIELDS(disks)
+    struct Reply {
+        std::vector<BlockServiceId> disks;
+        FIELDS(disks)
+    };
+};
 struct TakeGarbage {
     MESSAGE(15, TakeGarbage)
     BlockServiceId service;

@@ -32,6 +32,7 @@
 //   c  txn step                         StepAnswer              ops/step.cc
 //   w                                   Watermark               ops/step.cc
 //   m                                   ShardConfig             state.cc, once
+//   N                                   ShardCountRow           ops/set_shard_count.cc
 //   k                                   Counters                reservations.cc
 //   u                                   Totals                  totals.cc
 //   y                                   Purged                  expiry.cc
@@ -495,6 +496,11 @@ struct WatermarkRow {
 };
 using Watermark = store::Table<'w', OnlyKey, WatermarkRow>;
 using Config = store::Table<'m', OnlyKey, ShardConfig>;
+struct ShardCountRow {
+    u16 shards = 0; // of the cluster, if it has got more than ShardConfig says
+    FIELDS(shards)
+};
+using ShardCount = store::Table<'N', OnlyKey, ShardCountRow>;
 struct CounterRow {
     u32 last_reservation = 0; // of those that are counted (reservations.h)
     u64 last_id = 0;          // of inodes and contents; directories are the coordinator's

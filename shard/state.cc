@@ -11,6 +11,7 @@
 #include "shard/names/inodes.h"
 #include "shard/names/outbox.h"
 #include "shard/ops/apply.h"
+#include "shard/repair/candidates.h"
 #include "shard/sharing/leases.h"
 
 namespace skua::shard {
@@ -28,7 +29,8 @@ const Error kNotFormatted(Code::Unavailable, "this shard is not formatted yet");
 const Error kUndecodable(Code::Invalid, "the request does not decode");
 
 template <class Op>
-constexpr bool kServersOnly = std::is_same_v<Op, Deliver> || std::is_same_v<Op, Step> || std::is_same_v<Op, ReportQuota>;
+constexpr bool kServersOnly = std::is_same_v<Op, Deliver> || std::is_same_v<Op, Step> || std::is_same_v<Op, ReportQuota> ||
+                              std::is_same_v<Op, SetShardCount>;
 template <class Op>
 constexpr bool kOwn = std::is_same_v<Op, Purge> || std::is_same_v<Op, Delivered> || std::is_same_v<Op, FreeSooner>;
 template <class Op>
@@ -55,6 +57,35 @@ raft::Answer run(Context& ctx, const Op& op) {
     }
 }
 
+// The leader answers these from its memory, which they change.
+template <class Op>
+constexpr bool kFromMemory =
+    std::is_constructible_v<std::variant<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves>, Op>;
+
+// Only for the rows that it reads.
+void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& command, const net::Keys& keys) {
+    Request request;
+    const std::optional<ShardConfig> config = Config::get(rows, {});
+    if (!config || !wire::decode(command.body, request)) return;
+    std::vector<raft::LateAnswer> late;
+    Context ctx{rows, now, command.client, command.request, command.server, command.own, *config, keys, late, {}, {}};
+    (void)leases::inTheWay(ctx.reading(), request);
+    std::visit(
+        [&]<class Op>(const Op& op) {
+            if constexpr (Op::kTag >= kFirstLogged) (void)run(ctx, op);
+            else if constexpr (!kFromMemory<Op>) (void)read<Op>(ctx.reading(), op);
+        },
+        request);
+}
+
+// Whether a disk that can erase them has blocks to erase.
+bool hasGarbage(const store::Reader& rows, const Disks* disks) {
+    if (raft::Restored::has(rows, {})) return false;
+    for (auto disk = nextServiceIn<Garbage>(rows, 0); disk; disk = nextServiceIn<Garbage>(rows, u64{disk->value} + 1))
+        if (!disks || disks->standing(*disk) != Standing::kLost) return true;
+    return false;
+}
+
 // Applies the request to a scratch transaction, to see what it would add to its quota.
 template <class Op>
 Result<> admitWithinQuota(QuotaReports& reports, const Reading& r, const Op& op) {
@@ -66,7 +97,7 @@ Result<> admitWithinQuota(QuotaReports& reports, const Reading& r, const Op& op)
     store::Transaction scratch(r.rows);
     std::vector<raft::LateAnswer> late;
     Context ctx{scratch, r.now, r.client, {}, r.server, false, r.config, r.keys, late, {}, {}};
-    if (!shard::apply<Op>(ctx, op)) return Ok{};
+    if (!shard::apply<Op>(ctx, op) || scratch.failed()) return Ok{};
     auto fits = reports.admit(r, scratch, root);
     // In a sparse file, such patches count as growth until they are folded.
     if constexpr (std::is_same_v<Op, EditContent>)
@@ -128,9 +159,30 @@ bool Shard::routine(std::string_view body) const { return net::isOneOf<Watch, Us
 
 bool Shard::background(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
-    return is(Fate::kTag, ServiceContents::kTag, TakeGarbage::kTag, Check::kTag, CheckTotals::kTag, Endangered::kTag,
-              TakeRepairs::kTag, TakeMoves::kTag, OfferBlocks::kTag, AdoptBlocks::kTag, ReplaceBlock::kTag, ReportBad::kTag,
-              DoneGarbage::kTag, RetireService::kTag);
+    return is(Fate::kTag, ServiceContents::kTag, FindGarbage::kTag, TakeGarbage::kTag, Check::kTag, CheckTotals::kTag,
+              Endangered::kTag, TakeRepairs::kTag, TakeMoves::kTag, OfferBlocks::kTag, AdoptBlocks::kTag, ReplaceBlock::kTag,
+              ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag);
+}
+
+bool Shard::waitsForRows(std::string_view body) const {
+    return !body.empty() && !net::isOneOf<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves>(body);
+}
+
+raft::StateMachine::Prefetch Shard::prefetch(raft::Time now, const raft::Command& command) const {
+    return [now, command, body = std::string(command.body), keys = keys_](store::Transaction& rows) {
+        raft::Command own = command;
+        own.body = body;
+        rehearse(rows, now, own, keys);
+    };
+}
+
+void Shard::summarize(const store::Reader& rows, raft::GroupSummary& summary) const {
+    if (!leading_ || !config_) return;
+    const TotalsRow totals = Totals::get(rows, {}).value_or(TotalsRow{});
+    summary.shards = shardCount(rows, *config_);
+    summary.inodes = static_cast<u64>(std::max<i64>(totals.inodes, 0));
+    summary.garbage = totals.garbage_blocks != 0 && hasGarbage(rows, disks_.get());
+    summary.repairs = leading_->repairs.hasWork();
 }
 
 // Everything about files, also that a block of one is bad. Not what block services and repair say of blocks, and not the
@@ -187,7 +239,7 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
                 if (leading_ && (leading_->visitors.shared(op.dir, now.age) || leading_->writers.several(now.age)))
                     return Error(Code::Conflict, "other clients use " + show(op.dir) + " or its shard, so it is not leased");
             auto admitted = shard::admit<Op>(reading, op);
-            if (!leading_) return admitted;
+            if (!leading_ || rows.failed()) return admitted;
             if constexpr (std::is_same_v<Op, SetLock>)
                 if (admitted.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
             if constexpr (std::is_same_v<Op, SwapLocks>) TRY_OK(leading_->contention.admit(op, now.age));
@@ -281,7 +333,7 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
     } else {
         outcome.answer = std::move(answer);
     }
-    if (leading_) {
+    if (leading_ && !rows.failed()) {
         leading_->changes++;
         if (done) leading_->watchers.wrote(command.client, rows);
         if (done) leading_->quotas.wrote(rows, c->shard);
@@ -295,10 +347,21 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
     }
 }
 
+namespace {
+
+// The restore of an older backup may have removed a shard of this number, whose ids mounts and disks still have. So an added
+// shard starts from the time of day, in steps that no shard keeps up with. They wrap after 13 months, to leave most ids free.
+CounterRow countersOfAddedShard(Wall now) {
+    return {static_cast<u32>((now.value >> 24) % (u64{1} << 31)), (now.value >> 12) % (u64{1} << 43)};
+}
+
+} // namespace
+
 void Shard::format(store::Transaction& rows, raft::Time now, std::string_view bytes) {
     ShardConfig c;
     if (!wire::decode(bytes, c)) return; // stays unformatted, and says so to everybody
     Config::put(rows, {}, c);
+    if (c.shard.value >= c.shards) Counters::put(rows, {}, countersOfAddedShard(now.wall));
     if (c.shard != kRoot.shard()) return;
     std::vector<raft::LateAnswer> late;
     Context ctx{rows, now, {}, {}, true, true, c, keys_, late, {}, {}};
@@ -321,7 +384,8 @@ void Shard::recovered(store::Transaction& rows) {
     counters.last_reservation += std::min(~u32{0} - counters.last_reservation, 1u << 20);
     Counters::put(rows, {}, counters);
     const ShardConfig* c = config(rows);
-    for (u16 to = 0; c && to < c->shards; to++) {
+    const u16 shards = c ? shardCount(rows, *c) : 0;
+    for (u16 to = 0; to < shards; to++) {
         OutboxHead head = OutboxHeads::get(rows, {ShardId{to}}).value_or(OutboxHead{});
         head.last += kMostLost;
         if (ShardId{to} != c->shard) OutboxHeads::put(rows, {ShardId{to}}, head);
@@ -378,7 +442,7 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     if (!disks_) return;
     if (config_->shard == kRoot.shard()) leading_->root_scheme.report(rows, *disks_, now.age, leader, lastToken_);
     if (now.has(Feature::kQuotas))
-        if (auto sooner = leading_->reclaim.look(rows, *disks_, config_->shards, now.age))
+        if (auto sooner = leading_->reclaim.look(rows, *disks_, shardCount(rows, *config_), now.age))
             leader.propose(wire::encode(Request(std::move(*sooner))));
     leading_->repairs.look(rows, *disks_, now.age);
     for (const BlockServiceId disk : leading_->repairs.toRetire(rows, *disks_, now.age))

@@ -70,6 +70,9 @@ public:
     bool routine(std::string_view body) const override;
     bool hasNews() override { return leading_ && std::exchange(leading_->recalled, false); }
     bool clientsMayAsk(std::string_view body) const override;
+    bool waitsForRows(std::string_view body) const override;
+    Prefetch prefetch(raft::Time, const raft::Command&) const override;
+    void summarize(const store::Reader&, raft::GroupSummary&) const override;
     Result<> admit(const store::Reader&, raft::Time, const raft::Command&) override;
     void apply(store::Transaction&, raft::Time, const raft::Command&, raft::Outcome&) override;
     std::optional<raft::Answer> query(const store::Reader&, raft::Time, const raft::Command&, bool last) override;

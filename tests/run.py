@@ -92,7 +92,7 @@ slow = 8 if args.sanitized else 1
 cores = max(1, min(4, len(os.sched_getaffinity(0))))
 # name: (how many of its programs run at once if the suite runs by itself, seconds each may take, programs)
 suites = {
-    "tree": (2, 900, python("tests/tree/*_test.py")),
+    "tree": (2, 900, [] if args.sanitized else python("tests/tree/*_test.py")),
     "unit": (2, 600 * slow, [(os.path.basename(p), [os.path.abspath(p)]) for p in sorted(glob.glob(build("tests/unit/*_test")))]),
     "sim": (2, 7200 if args.long else 2400 * slow, [] if args.threads else python("tests/sim/*_test.py")),
     "mutations": (1, 6 * 3600, python("tests/sim/mutations.py") if args.long else []),

@@ -2,6 +2,7 @@
 #
 # tests/unit/*/X_test.cc GoogleTest, one binary each           tests/fuzz/X_fuzz.cc   libFuzzer, clang only
 # tests/sim              the simulator                          tests/bench/X_bench.cc Google Benchmark
+# tests/scale            the simulation of a large cluster
 # tests/model            SPIN models
 # tests/*/X_test.py      Python, against the tree or real processes (tests/harness.py)
 # tests/upgrade          the previous release beside this tree (make test-long)
@@ -16,6 +17,7 @@ $(TEST_SUPPORT): $(call objects,$(wildcard tests/unit/support/*.cc))
 	$(Q)rm -f $@ && ar rcs $@ $^
 SIM := $(if $(wildcard tests/sim/main.cc),$(O)/tests/skua-sim)
 TOOLS := $(patsubst tests/tools/%.cc,$(O)/tests/%,$(wildcard tests/tools/*.cc))
+SCALE := $(O)/tests/skua-scale
 ALL_LIBS := $(foreach l,fuse cli client blocks shard cdc registry raft core,$(O)/lib$(l).a)
 SUITES ?=
 
@@ -27,6 +29,10 @@ $(O)/tests/skua-sim: $(call libraryObjects,sim) $(filter-out %/libfuse.a %/libcl
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
 	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(LIBS)
+$(SCALE): $(call libraryObjects,scale) $(ALL_LIBS)
+	@mkdir -p $(@D)
+	$(if $(V),,@echo "  LINK $@")
+	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group $(LIBS)
 $(O)/tests/%: $(O)/obj/tests/tools/%.o $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
@@ -48,7 +54,7 @@ fuzz-binaries:
 	+@$(MAKE) --no-print-directory O=$(FUZZ_O) CXX=clang++-19 EXTRA='$(FUZZ_FLAGS)' fuzz-binaries
 endif
 
-test-binaries: all $(UNIT_TESTS) $(SIM) $(TOOLS)
+test-binaries: all $(UNIT_TESTS) $(SIM) $(SCALE) $(TOOLS)
 
 # Programs that only tests use. `make` alone does not install them.
 test-tools: deps-quick
@@ -81,6 +87,8 @@ bench-record: all $(SIM)
 	@python3 tests/bench/bench.py --build $(O) --record
 bench-rig: all
 	@python3 tests/rig/bench.py --build $(O) $(if $(RECORD),--record) $(PARTS)
+scale: $(SCALE)
+	@python3 tests/scale/scale.py --build $(O) $(if $(RECORD),--record)
 protocol: $(O)/tests/protocol
 	$(O)/tests/protocol > docs/protocol.md
 lint:
@@ -88,4 +96,4 @@ lint:
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')
 	@python3 tests/new_files.py
 
-.PHONY: test test-tools test-long test-binaries fuzz-binaries sim demo bench bench-record bench-rig lint protocol
+.PHONY: test test-tools test-long test-binaries fuzz-binaries sim demo bench bench-record bench-rig scale lint protocol

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 #include <span>
+#include "blocks/work/cluster.h"
 #include "core/base/log.h"
-#include "registry/messages.h"
 
 namespace skua::blocks {
 namespace {
@@ -12,13 +12,11 @@ namespace {
 constexpr u64 kShortestOfferPause = 500 * kMillisecond, kLongestOfferPause = 10 * kMinute;
 constexpr u64 kHeldForAdoption = 30 * kDay;
 
-Task<std::vector<BlockServiceId>> silentDisks(net::GroupCaller& caller) {
-    registry::GetMap hints_only;
-    hints_only.since = {~u64{0}, 0};
-    const auto reply = co_await caller.query(kRegistryGroup, hints_only);
+Task<std::vector<BlockServiceId>> silentDisks(Cluster& cluster) {
+    const bool told = co_await cluster.askHints();
     std::vector<BlockServiceId> silent;
-    if (!reply) co_return silent;
-    for (const registry::DiskHint& disk : reply->disks)
+    if (!told) co_return silent;
+    for (const registry::DiskHint& disk : cluster.hints())
         if (!disk.up) silent.push_back(disk.id);
     co_return silent;
 }
@@ -35,7 +33,7 @@ bool Adopter::holds(const BlockId& id, Monotonic now) const {
     return now.value < begun_.value + kHeldForAdoption && std::ranges::binary_search(waiting_, id);
 }
 
-Task<> Adopter::offer(Clock& clock, net::GroupCaller& caller, Store& store, BlockServiceId service, const Event& stopping) {
+Task<> Adopter::offer(Clock& clock, Cluster& cluster, Store& store, BlockServiceId service, const Event& stopping) {
     const Monotonic started = clock.now();
     std::map<ShardId, std::vector<BlockId>> by_shard;
     for (const BlockId& id : std::exchange(waiting_, {})) by_shard[id.content.shard()].push_back(id);
@@ -52,11 +50,11 @@ Task<> Adopter::offer(Clock& clock, net::GroupCaller& caller, Store& store, Bloc
             if (request.blocks.empty()) continue;
             Result<std::vector<BlockId>> again = Error(Code::Unavailable);
             if (answers && clock.now() >= silentUntil_) {
-                silent_ = co_await silentDisks(caller);
+                silent_ = co_await silentDisks(cluster);
                 silentUntil_ = {clock.now().value + kShortestOfferPause};
             }
             request.silent = silent_;
-            if (answers) again = co_await offerSome(caller, store, request);
+            if (answers) again = co_await offerSome(cluster.shards(), store, request);
             if (again) waiting_.insert(waiting_.end(), again->begin(), again->end());
             else if (again.code() == Code::Invalid) break; // the leader runs an earlier release
             else waiting_.insert(waiting_.end(), some.begin(), some.end());

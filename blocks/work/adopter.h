@@ -15,6 +15,8 @@
 
 namespace skua::blocks {
 
+class Cluster;
+
 class Adopter {
 public:
     // The disk has registered, perhaps with a restored cluster.
@@ -23,8 +25,8 @@ public:
     u64 untilDue(Monotonic now) const { return waiting_.empty() ? ~u64{0} : next_.value - std::min(next_, now).value; }
     // A shard may still want the block, so the sweep must not erase it. Disks report all that they miss within a scrub period.
     bool holds(const BlockId& id, Monotonic now) const;
-    // Offers each waiting block once, and ends early if `stopping` is set. `caller` reaches the registry and the shards.
-    Task<> offer(Clock& clock, net::GroupCaller& caller, Store& store, BlockServiceId service, const Event& stopping);
+    // Offers each waiting block once, and ends early if `stopping` is set.
+    Task<> offer(Clock& clock, Cluster& cluster, Store& store, BlockServiceId service, const Event& stopping);
 
 private:
     // Returns the blocks that are to be offered again.

@@ -7,12 +7,15 @@ namespace skua::blocks {
 
 namespace {
 
+constexpr u64 kWorkHolds = 10 * kSecond; // longer than a change of the registry's leader
+
 net::CallerLimits limitsOf(u64 total_ns) { return {.total_ns = total_ns, .attempt_ns = std::min(total_ns, 5 * kSecond)}; }
 
 } // namespace
 
 Cluster::Cluster(Clock& clock, net::Transport& transport, const std::vector<std::string>& registry, std::string config)
-    : config_(std::move(config)),
+    : clock_(clock),
+      config_(std::move(config)),
       registry_(clock, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(3 * kSecond)),
       shards_(clock, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(10 * kSecond)) {
     for (const auto& a : registry) addresses_.push_back(net::Address{a});
@@ -22,6 +25,27 @@ void Cluster::setMap(registry::ClusterMap map) {
     map_ = std::move(map);
     servers_.clear();
     for (const auto& row : map_.servers) servers_[row.id.value] = row.address;
+}
+
+Task<std::optional<registry::ClusterMap>> Cluster::newerMap() {
+    const registry::MapClient::Wish only_map;
+    auto news = co_await maps_.ask(registry_, map_, only_map);
+    if (!news || !news->map || news->map->version <= map_.version) co_return std::nullopt;
+    co_return std::move(news->map);
+}
+
+Task<bool> Cluster::askHints() {
+    const registry::MapClient::Wish wish{.hints = true};
+    const auto news = co_await maps_.ask(registry_, map_, wish);
+    co_return news.has_value();
+}
+
+const registry::Work* Cluster::work() const { return work_ && clock_.now() < workUntil_ ? &*work_ : nullptr; }
+
+void Cluster::setWork(std::optional<registry::Work> work) {
+    work_ = std::move(work);
+    workUntil_ = {clock_.now().value + kWorkHolds};
+    workHeard_.pulse();
 }
 
 std::vector<net::Address> Cluster::membersOf(GroupId group) {

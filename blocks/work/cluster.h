@@ -6,8 +6,8 @@
 #pragma once
 
 #include <map>
-#include "core/net/group_caller.h"
-#include "registry/messages.h"
+#include "core/async/sync.h"
+#include "registry/map_client.h"
 
 namespace skua::blocks {
 
@@ -21,16 +21,31 @@ public:
     const registry::ClusterMap& map() const { return map_; }
     const std::map<u32, net::Address>& servers() const { return servers_; }
     void setMap(registry::ClusterMap map);
+    // None: the registry has no newer one, or does not answer.
+    Task<std::optional<registry::ClusterMap>> newerMap();
+    // Brings hints() up to date. False: the registry does not answer.
+    Task<bool> askHints();
+    const std::vector<registry::DiskHint>& hints() const { return maps_.disks(); }
+
+    // The shards that have work, by the last heartbeats. Null: the registry has not said so lately, and any shard may have some.
+    const registry::Work* work() const;
+    void setWork(std::optional<registry::Work> work);
+    Event& workHeard() { return workHeard_; }
 
 private:
     std::vector<net::Address> membersOf(GroupId group) override;
     net::Address addressOf(ServerId server) override;
     void suspect(GroupId group) override;
 
+    Clock& clock_;
     const std::string config_;
     net::GroupCaller registry_, shards_;
     std::vector<net::Address> addresses_; // of the registry
+    registry::MapClient maps_{clock_};
     registry::ClusterMap map_;
+    std::optional<registry::Work> work_;
+    Monotonic workUntil_;
+    Event workHeard_;
     std::map<u32, net::Address> servers_; // by id
 };
 

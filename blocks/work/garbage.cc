@@ -1,20 +1,65 @@
 #include "blocks/work/garbage.h"
 
+#include <utility>
+
 namespace skua::blocks {
+
+namespace {
+
+// Hundreds of shards are asked less often each, because garbage is not urgent.
+u64 garbageRound(const WorkOptions& options, bool local, std::size_t shards, u64 gap_ns) {
+    return options.garbage_ns ? options.garbage_ns : std::max(local ? 2 * kSecond : 10 * kSecond, shards * gap_ns);
+}
+
+} // namespace
+
+Task<> GarbageFinder::find() {
+    while (!stopping_.isSet()) {
+        const std::vector<ShardId> shards = cluster_.work() ? shardsWith(&registry::Work::garbage) : std::vector<ShardId>();
+        if (shards.empty()) {
+            auto news = cluster_.workHeard().wait();
+            (void)co_await news;
+            continue;
+        }
+        const u64 started = ring_.now().value;
+        for (const ShardId shard : shards)
+            if (mayAsk(shard)) co_await findIn(shard);
+        const u64 left = leftOf(garbageRound(options_, map_.local, shards.size(), kAskGapNs), started);
+        co_await rest(left);
+    }
+    co_return Ok{};
+}
+
+Task<> GarbageFinder::findIn(ShardId shard) {
+    shard::FindGarbage ask;
+    for (const GarbageWorker& worker : workers_)
+        if (worker.disk() != BlockServiceId{}) ask.disks.push_back(worker.disk());
+    if (ask.disks.empty()) co_return Ok{};
+    const auto found = co_await shards_.query(groupOf(shard), std::move(ask));
+    if (!found) co_return Ok{};
+    for (GarbageWorker& worker : workers_)
+        if (std::ranges::count(found->disks, worker.disk()) > 0) worker.found(shard);
+    co_return Ok{};
+}
+
+void GarbageWorker::found(ShardId shard) {
+    due_.insert(shard);
+    wake();
+}
 
 Task<> GarbageWorker::collectGarbage() {
     while (!stopping_.isSet()) {
         const u64 started = ring_.now().value;
-        for (ShardId id{0}; mayAsk(id); id.value++) {
+        found_.reset();
+        std::set<ShardId> due = std::exchange(due_, {});
+        for (ShardId id{0}; !cluster_.work() && mayAsk(id); id.value++) due.insert(id);
+        for (const ShardId id : due) {
             if (!mayErase(disk_)) break;
             bool more = true;
             while (more && !stopping_.isSet()) more = co_await garbageOf(id);
         }
-        // Hundreds of idle shards are asked less often each: what a shard has for us is not urgent.
-        const u64 usual = std::max(map_.local ? 2 * kSecond : 10 * kSecond, map_.shards * kAskGapNs);
-        const u64 round = options_.garbage_ns ? options_.garbage_ns : usual;
-        const u64 left = leftOf(round, started);
-        co_await rest(left);
+        auto pause = found_.wait(ring_, leftOf(garbageRound(options_, map_.local, map_.shards, kAskGapNs), started));
+        (void)co_await pause;
     }
     co_return Ok{};
 }

@@ -171,6 +171,10 @@ Task<Result<>> HeartbeatWorker::heartbeat() {
         co_return reply.error();
     }
     if (reply->version > map_.version) co_await fetchMap();
+    const registry::Work* known = cluster_.work();
+    const bool more = reply->work && (!known || !std::ranges::includes(known->repairs, reply->work->repairs));
+    cluster_.setWork(reply->work);
+    if (more) repair_.wake();
     co_return Ok{};
 }
 
@@ -207,22 +211,20 @@ Task<> HeartbeatWorker::raiseFormat(Served& disk, u32 level) {
 }
 
 Task<> HeartbeatWorker::fetchMap() {
-    registry::GetMap request{.since = map_.version};
-    auto reply = co_await registry_.query(kRegistryGroup, request);
-    if (!reply || !reply->map || !(reply->map->version > map_.version)) co_return Ok{};
-    if (reply->map->shards == 0) co_return Ok{};
-    if (map_.shards != 0 && (reply->map->cluster != map_.cluster || reply->map->shards != map_.shards)) {
-        log::error("map refused: it is of another cluster, or has other shards number={}", reply->map->version.number);
+    auto map = co_await cluster_.newerMap();
+    if (!map || map->shards == 0) co_return Ok{};
+    if (map_.shards != 0 && (map->cluster != map_.cluster || map->shards < map_.shards)) {
+        log::error("map refused: it is of another cluster, or has fewer shards number={}", map->version.number);
         co_return Ok{};
     }
     const auto leaves = [](const registry::DiskRow& disk) {
         return disk.state == registry::DiskState::kDead || disk.state == registry::DiskState::kDraining;
     };
-    if (std::ranges::count_if(reply->map->disks, leaves) > std::ranges::count_if(map_.disks, leaves)) repair_.wake();
+    if (std::ranges::count_if(map->disks, leaves) > std::ranges::count_if(map_.disks, leaves)) repair_.wake();
     // A restored registry knows the disks that the empty one refused.
-    if (map_.shards != 0 && reply->map->version.epoch != map_.version.epoch)
+    if (map_.shards != 0 && map->version.epoch != map_.version.epoch)
         for (const auto& disk : service_.disks()) disk->register_at = Monotonic{};
-    cluster_.setMap(std::move(*reply->map));
+    cluster_.setMap(std::move(*map));
     look(map_);
     co_return Ok{};
 }
@@ -231,19 +233,16 @@ Task<> HeartbeatWorker::fetchMap() {
 void HeartbeatWorker::look(const registry::ClusterMap& map) {
     for (const auto& disk : service_.disks()) {
         const DiskFormat info = disk->disk.info();
-        for (const auto& row : map.disks) {
-            if (row.id != info.service) continue;
-            if (row.state != disk->state)
-                log::info("state service={} from={} to={}", info.service.value, static_cast<int>(disk->state),
-                          static_cast<int>(row.state));
-            disk->state = row.state;
-            if (row.incarnation > info.incarnation && !disk->fenced) {
-                disk->fenced = true;
-                if (!disk->registered) continue; // it takes the new incarnation when it registers
-                log::error("fenced service={} dir={}: this disk has appeared in another process", info.service.value,
-                           disk->disk.dir());
-            }
-        }
+        const registry::DiskRow* row = registry::rowWithId(map.disks, info.service);
+        if (!row) continue;
+        if (row->state != disk->state)
+            log::info("state service={} from={} to={}", info.service.value, static_cast<int>(disk->state),
+                      static_cast<int>(row->state));
+        disk->state = row->state;
+        if (row->incarnation <= info.incarnation || disk->fenced) continue;
+        disk->fenced = true;
+        if (!disk->registered) continue; // it takes the new incarnation when it registers
+        log::error("fenced service={} dir={}: this disk has appeared in another process", info.service.value, disk->disk.dir());
     }
 }
 

@@ -17,7 +17,8 @@ namespace skua::blocks {
 
 class HeartbeatWorker : Worker {
 public:
-    // It wakes `repair` when a disk of the cluster dies or drains. `scrubs` has one worker for each disk, in the service's order.
+    // It wakes `repair` when a disk dies or drains, or a shard has repairs. `scrubs` has one worker for each disk, in the
+    // service's order.
     HeartbeatWorker(const Context& context, RepairWorker& repair, std::deque<ScrubWorker>& scrubs)
         : Worker(context), repair_(repair), scrubs_(scrubs) {}
     // Registers, then sends heartbeats until the process stops.

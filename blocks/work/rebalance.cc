@@ -10,30 +10,33 @@ constexpr u64 kLocalLookNs = 2 * kSecond, kLookNs = 15 * kSecond;  // between lo
 constexpr u64 kLocalIdleNs = 10 * kSecond, kIdleNs = 10 * kMinute; // after no shard had a block that may move; then longer
 constexpr u64 kSearchGapNs = 100 * kMillisecond;                   // while a shard looks for one
 
+template <class Fills>
+auto* fillOf(Fills& fills, BlockServiceId disk) {
+    const auto at = std::ranges::lower_bound(fills, disk, {}, &Fill::disk);
+    return at != fills.end() && at->disk == disk ? &*at : nullptr;
+}
+
 } // namespace
 
 // How full all disks are, and what ours want of others.
 Task<> RebalanceWorker::lookAtFills() {
     fillsAt_ = Monotonic{ring_.now().value + (map_.local ? kLocalLookNs : kLookNs)};
-    registry::GetMap ask{.since = map_.version};
-    const auto told = co_await registry_.query(kRegistryGroup, ask);
+    const bool told = co_await cluster_.askHints();
     if (!told) co_return Ok{};
-    std::vector<Fill> fills;
-    for (const registry::DiskHint& hint : told->disks)
-        for (const registry::DiskRow& row : map_.disks)
-            if (row.id == hint.id && hint.up && row.state <= registry::DiskState::kReadOnly)
-                fills.push_back({row.id, hint.used, row.capacity, row.disk_class});
+    std::vector<Fill> fills; // in the order of the ids
+    for (const registry::DiskHint& hint : cluster_.hints())
+        if (const auto* row = registry::rowWithId(map_.disks, hint.id);
+            row && hint.up && row->state <= registry::DiskState::kReadOnly)
+            fills.push_back({row->id, hint.used, row->capacity, row->disk_class});
     for (const auto& disk : service_.disks()) // the registry knows only what it was a second ago
-        for (Fill& fill : fills)
-            if (fill.disk == disk->disk.info().service) fill.used = service_.infoOf(*disk).used;
+        if (Fill* fill = fillOf(fills, disk->disk.info().service)) fill->used = service_.infoOf(*disk).used;
     if (!want(fills)) co_return Ok{};
     shard::GetMoves about; // what has moved away: it is still there for a while
     for (ShardId id{0}; mayAsk(id); id.value++) {
         const auto moves = co_await shards_.query(groupOf(id), about);
         if (!moves) continue;
         for (const shard::MoveRest& rest : moves->rest)
-            for (Fill& fill : fills)
-                if (fill.disk == rest.service) fill.used -= std::min(fill.used, rest.bytes);
+            if (Fill* fill = fillOf(fills, rest.service)) fill->used -= std::min(fill->used, rest.bytes);
     }
     (void)want(fills);
     co_return Ok{};
@@ -42,12 +45,13 @@ Task<> RebalanceWorker::lookAtFills() {
 // True: one of our disks wants blocks.
 bool RebalanceWorker::want(const std::vector<Fill>& fills) {
     bool any = false;
+    const std::vector<Fill> fullest = fullestOf(fills);
     for (Balancing& b : balancing_) {
         const BlockServiceId id = b.served.disk.info().service;
-        const auto own = std::ranges::find(fills, id, &Fill::disk);
-        b.wanted = own == fills.end() || !usable(b.served) ? Wanted{} : wantedBy(*own, fills, b.filling);
+        const Fill* own = fillOf(fills, id);
+        b.wanted = own && usable(b.served) ? wantedBy(*own, fullest, b.filling) : Wanted{};
         b.filling = !b.wanted.from.empty();
-        if (own != fills.end()) b.percent = static_cast<u32>(own->share() * 100);
+        if (own) b.percent = static_cast<u32>(own->share() * 100);
         any = any || b.filling;
     }
     return any;
@@ -63,6 +67,7 @@ std::vector<shard::MoveTaker> RebalanceWorker::moveTakers() const {
 }
 
 Task<bool> RebalanceWorker::rebalance() {
+    if (std::ranges::all_of(balancing_, [this](const Balancing& b) { return ring_.now() < b.next; })) co_return false;
     if (ring_.now() >= fillsAt_) co_await lookAtFills();
     bool any = false, more = false, asked = false;
     for (u32 i = 0; i < map_.shards && !stopping_.isSet(); i++) {

@@ -1,6 +1,6 @@
 // RebalanceWorker: lets the disks of this process take blocks from disks that are clearly fuller.
 //
-//   GetMap (how full all are) ─► balance.h ─► TakeMoves ─► as a repair (repair.h), copied from the old disk
+//   hints (how full all are) ─► balance.h ─► TakeMoves ─► as a repair (repair.h), copied from the old disk
 //
 // It has no task of its own. RepairWorker calls it while nothing needs repair, and writes the blocks within its own limits.
 // While no shard has a block that may move, the shards are asked less and less often.

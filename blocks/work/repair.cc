@@ -20,7 +20,9 @@ Task<> RepairWorker::repair(RebalanceWorker& rebalancer) {
     while (!stopping_.isSet()) {
         const u64 started = ring_.now().value;
         bool any = false;
-        for (ShardId id{0}; mayAsk(id); id.value++) {
+        const std::vector<ShardId> shards = shardsWith(&registry::Work::repairs);
+        for (const ShardId id : shards) {
+            if (!mayAsk(id)) break;
             const bool some = co_await repairsOf(id);
             any = any || some;
         }
@@ -28,7 +30,7 @@ Task<> RepairWorker::repair(RebalanceWorker& rebalancer) {
         if (!any) any = co_await rebalancer.rebalance();
         if (any) continue;
         // After some work, more is likely: a shard offers only a part of its queue at a time, and its survey may still run.
-        const u64 round = std::min(eager, std::max(map_.local ? kSecond : 3 * kSecond, map_.shards * kAskGapNs));
+        const u64 round = std::min(eager, std::max(map_.local ? kSecond : 3 * kSecond, shards.size() * kAskGapNs));
         eager = 2 * round;
         auto pause = workIsLikely_.wait(ring_, leftOf(round, started));
         const bool likely = co_await pause;
@@ -38,7 +40,7 @@ Task<> RepairWorker::repair(RebalanceWorker& rebalancer) {
     co_return Ok{};
 }
 
-std::vector<shard::RepairTaker> RepairWorker::takers() const {
+std::vector<shard::RepairTaker> RepairWorker::takers() {
     std::vector<shard::RepairTaker> able;
     const u64 now = ring_.now().value;
     for (const Repairing& r : repairing_) {
@@ -47,6 +49,8 @@ std::vector<shard::RepairTaker> RepairWorker::takers() const {
         const u32 most = d.background.clientsAreHere() ? 1 : kTogether;
         if (r.running < most) able.push_back({d.disk.info().service, most - r.running});
     }
+    // A shard serves the first ones first, and only so many.
+    if (!able.empty()) std::rotate(able.begin(), able.begin() + static_cast<i64>(turn_++ % able.size()), able.end());
     return able;
 }
 
@@ -115,12 +119,10 @@ std::vector<RebuildSource> RepairWorker::sourcesOf(const shard::Repair& task) co
     for (std::size_t i = 0; i < task.span.blocks.size(); i++) {
         const BlockRef& b = task.span.blocks[i];
         if (b.service.value == 0) continue;
-        for (const registry::DiskRow& disk : map_.disks) {
-            if (disk.id != b.service || disk.state == registry::DiskState::kDead) continue;
-            const auto at = cluster_.servers().find(disk.server.value);
-            if (at != cluster_.servers().end())
-                (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
-        }
+        const registry::DiskRow* disk = registry::rowWithId(map_.disks, b.service);
+        if (!disk || disk->state == registry::DiskState::kDead) continue;
+        const auto at = cluster_.servers().find(disk->server.value);
+        if (at != cluster_.servers().end()) (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
     }
     sources.insert(sources.end(), bad.begin(), bad.end());
     return sources;

@@ -20,10 +20,10 @@ public:
     void add(const Served& disk) { repairing_.push_back({disk}); }
     // Runs until the process stops. After each round that found nothing to repair, `rebalancer` gets a turn.
     Task<> repair(RebalanceWorker& rebalancer);
-    // Ends the pause of repair(): a disk has died or is being drained, or the process stops.
+    // Ends the pause of repair(): there may be new work, or the process stops.
     void wake() { workIsLikely_.set(); }
-    // Returns the disks that may take blocks now.
-    std::vector<shard::RepairTaker> takers() const;
+    // Returns the disks that may take blocks now, each time beginning with another one.
+    std::vector<shard::RepairTaker> takers();
     // Starts to write one block, and does not wait for it. A task for a disk of another process is ignored.
     void begin(const shard::Repair& task);
 
@@ -47,6 +47,7 @@ private:
     std::deque<Repairing> repairing_;          // by disk
     std::map<u16, Reserved> reserved_;         // by shard
     std::map<ShardId, Monotonic> silentUntil_; // shards that have not answered are asked less often
+    u64 turn_ = 0;                             // of takers()
     Event repaired_, workIsLikely_;
 };
 

@@ -125,7 +125,9 @@ Task<> ScrubWorker::lookForMissing() {
             if (!disk_.store->index().lostRows()) (void)co_await disk_.store->unsettled().unsettleAll();
             disk_.adopter.begin(*disk_.store, ring_.now());
         }
-        const u64 pause = std::min(kMinute, kContentsTogether * paceOf());
+        // The disks of a server together ask once a minute, or as often as their blocks and the shards need.
+        const u64 asks = service_.infoOf(disk_).blocks / kContentsTogether + map_.shards;
+        const u64 pause = std::min(service_.disks().size() * kMinute, options_.scrub_ns / 5 * 4 / asks);
         co_await rest(std::max(pause, 10 * kMillisecond));
     }
     co_return Ok{};

@@ -17,7 +17,7 @@ Task<> SweepWorker::sweep() {
         if (!disk_.registered || !usable(disk_) || stopping_.isSet()) continue;
         if (disk_.adopter.untilDue(ring_.now()) == 0) {
             const BlockServiceId service = disk_.disk.info().service;
-            co_await disk_.adopter.offer(ring_, shards_, *disk_.store, service, stopping_);
+            co_await disk_.adopter.offer(ring_, cluster_, *disk_.store, service, stopping_);
         }
         if (!mayErase(disk_)) continue;
         Batches by_shard;
@@ -25,7 +25,15 @@ Task<> SweepWorker::sweep() {
         more = due.size() == 16 * kFatesTogether;
         for (const BlockId& id : due) addTo(by_shard, id, kFatesTogether);
         for (auto& [shard, batches] : by_shard) {
-            if (shard >= map_.shards) continue; // without a shard's word nothing is erased
+            if (shard >= map_.shards) { // without a shard's word nothing is erased
+                static log::OncePerSecond often;
+                if (often.allow())
+                    log::warn(
+                        "blocks of a shard that the cluster does not have are kept; after a restore, add that shard again "
+                        "shard={}",
+                        shard);
+                continue;
+            }
             const ShardId id{shard};
             for (auto& some : batches) co_await ask(id, std::move(some));
         }

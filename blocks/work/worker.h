@@ -65,6 +65,15 @@ protected:
 
     // A round over all shards continues with this one.
     bool mayAsk(ShardId shard) const { return shard.value < map_.shards && !stopping_.isSet(); }
+    // The shards that have work of one kind; all, if the registry has not said which.
+    std::vector<ShardId> shardsWith(std::vector<ShardId> registry::Work::* kind) const {
+        std::vector<ShardId> shards;
+        if (const registry::Work* work = cluster_.work()) shards = work->*kind;
+        else
+            for (ShardId id{0}; id.value < map_.shards; id.value++) shards.push_back(id);
+        std::erase_if(shards, [this](ShardId id) { return id.value >= map_.shards; });
+        return shards;
+    }
     // The pause after a round that began at `started`, so that rounds begin every `round` nanoseconds.
     u64 leftOf(u64 round, u64 started) const {
         const u64 took = ring_.now().value - started;

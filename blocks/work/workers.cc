@@ -11,12 +11,15 @@ void Workers::start() {
     context_.service.onAdded([this] { tendNewDisks(); });
     tendNewDisks();
     context_.ring.spawn(heartbeat_.beat());
+    context_.ring.spawn(finder_.find());
     if (options_.repairs) context_.ring.spawn(repair_.repair(rebalance_));
 }
 
 void Workers::stop() {
     stopping_.set();
     repair_.wake();
+    cluster_.workHeard().pulse();
+    for (GarbageWorker& worker : garbage_) worker.wake();
 }
 
 void Workers::tendNewDisks() {

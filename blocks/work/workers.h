@@ -1,6 +1,6 @@
 // Workers: creates the background jobs of a block server, connects them, and starts them. It decides nothing itself.
 //
-//   one for the process   heartbeat.h   repair.h   rebalance.h
+//   one for the process   heartbeat.h   repair.h   rebalance.h   garbage.h
 //   one for each disk     garbage.h     sweep.h    scrub.h
 //
 // The jobs of the process never wait long for a disk, so a disk that hangs delays no other. A job erases a block only when its
@@ -33,6 +33,7 @@ private:
     std::deque<GarbageWorker> garbage_; // by disk
     std::deque<SweepWorker> sweeps_;    // by disk
     std::deque<ScrubWorker> scrubs_;    // by disk
+    GarbageFinder finder_{context_, garbage_};
     RepairWorker repair_{context_};
     RebalanceWorker rebalance_{context_, repair_};
     HeartbeatWorker heartbeat_{context_, repair_, scrubs_};

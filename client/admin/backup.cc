@@ -81,6 +81,8 @@ Task<Result<TakenBackup>> backUpOnce(Client& client, BackupWriter& file) {
         });
     CO_TRY_OK(co_await queries.all());
     done.held_ns = client.clock.now().value - begun.value;
+    CO_TRY_OK(co_await client.cluster.refresh());
+    if (client.cluster.shards() != map.shards) co_return Error(Code::Busy, "the cluster has got more shards meanwhile");
 
     CO_TRY_OK(file.begin(done.head));
     CO_TRY_OK(co_await readRows(client, id, sources, file));

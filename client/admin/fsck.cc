@@ -1,5 +1,7 @@
 #include "client/admin/fsck.h"
 
+#include <fmt/format.h>
+#include "client/admin/calls.h"
 #include "client/admin/fsck_join.h"
 #include "core/wire/print.h"
 
@@ -22,20 +24,34 @@ Task<Result<std::optional<typename R::Reply>>> askNewer(Client& client, GroupId 
     co_return known;
 }
 
-// Every shard checks its own rows, and tells what crosses groups.
-Task<Result<>> look(Client& client, FsckJoin& join, std::set<std::string>& problems) {
-    for (u16 s = 0; s < client.cluster.shards(); s++) {
-        const GroupId group = groupOf(ShardId{s});
-        shard::Check check;
-        do {
-            CO_TRY(auto reply, co_await client.metadata.caller().query(group, check));
-            for (const auto& problem : reply.problems) problems.insert(shardName(s) + ": " + problem);
-            for (const auto& fact : reply.facts)
-                if (!join.take(fact))
-                    co_return Error(Code::Invalid, shardName(s) + " runs another release, whose answer this one does not know");
-            check.cursor = reply.cursor;
-        } while (!check.cursor.value.empty());
-    }
+Task<> noteFailure(Task<Result<>> work, Result<>& outcome) {
+    if (!outcome) co_return Ok{};
+    const auto done = co_await std::move(work);
+    if (outcome) outcome = done;
+    co_return Ok{};
+}
+
+// Several shards at once. Returns the first error; shards that have not begun by then are left out.
+Task<Result<>> inEachShard(Client& client, const std::function<Task<Result<>>(u16)>& work) {
+    Result<> outcome = Ok{};
+    const std::function<Task<>(ShardId)> one = [&](ShardId shard) { return noteFailure(work(shard.value), outcome); };
+    co_await forEachShard(client, one);
+    co_return outcome;
+}
+
+// The shard checks its own rows, and tells what crosses groups.
+Task<Result<>> look(Client& client, u16 s, FsckJoin& join, std::set<std::string>& problems) {
+    const GroupId group = groupOf(ShardId{s});
+    shard::Check check;
+    do {
+        CO_TRY(auto reply, co_await client.metadata.caller().query(group, check));
+        for (const auto& problem : reply.problems)
+            if (problems.size() < FsckJoin::kMostFindings) problems.insert(shardName(s) + ": " + problem);
+        for (const auto& fact : reply.facts)
+            if (!join.take(fact))
+                co_return Error(Code::Invalid, shardName(s) + " runs another release, whose answer this one does not know");
+        check.cursor = reply.cursor;
+    } while (!check.cursor.value.empty());
     co_return Ok{};
 }
 
@@ -89,17 +105,13 @@ Task<Result<bool>> judgeTotals(Client& client, u16 s, Fsck& found) {
     }
 }
 
-Task<Result<>> judgeAllTotals(Client& client, Fsck& found) {
-    std::set<u16> left;
-    for (u16 s = 0; s < client.cluster.shards(); s++) left.insert(s);
-    for (int n = 0; n < kLooks && !left.empty(); n++) {
+Task<Result<>> judgeTotalsPatiently(Client& client, u16 s, Fsck& found) {
+    for (int n = 0; n < kLooks; n++) {
         if (n > 0) co_await sleepFor(client.clock, kSecond);
-        for (auto at = left.begin(); at != left.end();) {
-            CO_TRY(const bool judged, co_await judgeTotals(client, *at, found));
-            at = judged ? left.erase(at) : std::next(at);
-        }
+        CO_TRY(const bool judged, co_await judgeTotals(client, s, found));
+        if (judged) co_return Ok{};
     }
-    for (const u16 s : left) found.unjudged.insert("the totals of " + shardName(s) + ": the shard is too busy");
+    found.unjudged.insert("the totals of " + shardName(s) + ": the shard is too busy");
     co_return Ok{};
 }
 
@@ -111,12 +123,18 @@ Task<Result<Fsck>> fsck(Client& client) {
     Findings suspicious;
     std::set<std::string> own; // what the shards say of their own rows
     for (int n = 0; n < kLooks; n++) {
-        FsckJoin join;
+        FsckJoin join(n == 0 ? nullptr : &suspicious);
         std::set<std::string> now_own;
-        CO_TRY_OK(co_await look(client, join, now_own));
+        const std::function<Task<Result<>>(u16)> lookAt = [&](u16 s) { return look(client, s, join, now_own); };
+        CO_TRY_OK(co_await inEachShard(client, lookAt));
+        const bool all_own = now_own.size() < FsckJoin::kMostFindings;
         if (n == 0) own = std::move(now_own);
         else std::erase_if(own, [&](const std::string& problem) { return !now_own.contains(problem); });
         Findings now = join.findings();
+        CO_TRY_OK(join.outcome());
+        if (!all_own || !join.complete())
+            found.unjudged.insert(fmt::format("all but the first {} inconsistencies: the cluster is very busy, or badly damaged",
+                                              FsckJoin::kMostFindings));
         if (n == 0) {
             CO_TRY_OK(co_await askCoordinator(client, join.locks(), now, found));
             suspicious = std::move(now);
@@ -130,7 +148,8 @@ Task<Result<Fsck>> fsck(Client& client) {
     }
     found.problems.merge(own);
     for (const auto& [_, words] : suspicious) found.problems.insert(words);
-    CO_TRY_OK(co_await judgeAllTotals(client, found));
+    const std::function<Task<Result<>>(u16)> totals = [&](u16 s) { return judgeTotalsPatiently(client, s, found); };
+    CO_TRY_OK(co_await inEachShard(client, totals));
     found.endangered = co_await findEndangered(client, 0);
     for (const auto& shard : found.endangered.unjudged) found.unjudged.insert("files that miss blocks, on " + shard);
     co_return found;

@@ -1,8 +1,10 @@
 #include "client/admin/fsck_join.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <utility>
 #include "client/wording.h"
 
 namespace skua::admin {
@@ -27,6 +29,22 @@ bool numbers(std::string_view& text, std::array<i64, N>& out) {
 }
 u64 id(i64 n) { return static_cast<u64>(n); }
 
+// What a Record says of the inode `id`. The inode's own record comes first.
+enum Kind : u64 {
+    kOpen,         // it is there: `other` is its parent, `first` its links, `second` its pins
+    kClosed,       // the same for a removed directory
+    kEntry,        // the directory `other` names it
+    kPast,         // ... in a past entry
+    kSubdirectory, // it names a directory
+    kBelow,        // the directory `other` lies below it; `first`: that one is removed
+};
+
+// The way up from `dir` leads through `above`.
+void addWay(SortedRecords& ways, u64 dir, u64 above, i32 closed) {
+    ways.add({dir, closed ? kClosed : kOpen, above});
+    ways.add({above, kBelow, dir, closed});
+}
+
 } // namespace
 
 void keepCommon(Findings& suspicious, const Findings& now) {
@@ -47,26 +65,16 @@ bool FsckJoin::take(std::string_view fact) {
     if (word == "inode") {
         std::array<i64, 5> n{};
         if (!numbers(rest, n) || !rest.empty()) return false;
-        Node& node = nodes_[id(n[0])];
-        node.there = true;
-        node.nlink = n[1];
-        node.pins = n[2];
-        node.parent = id(n[3]);
-        node.closed = n[4] != 0;
+        const u64 inode = id(n[0]), parent = id(n[3]), closed = n[4] != 0;
+        facts_.add({inode, closed ? kClosed : kOpen, parent, static_cast<i32>(n[1]), static_cast<i32>(n[2])});
+        if (InodeId{inode}.isDirectory() && inode != kRoot.value) facts_.add({parent, kBelow, inode, static_cast<i32>(closed)});
         return true;
     }
     if (word == "entry" || word == "past") {
         std::array<i64, 2> n{};
         if (!numbers(rest, n) || !rest.empty()) return false;
-        Node& target = nodes_[id(n[1])];
-        if (!target.there) (word == "entry" ? names_ : pasts_).emplace_back(id(n[0]), id(n[1]));
-        if (word == "past") {
-            target.pasts++;
-            return true;
-        }
-        target.entries++;
-        target.named_in = id(n[0]);
-        if (InodeId{id(n[1])}.isDirectory()) nodes_[id(n[0])].subdirectories++;
+        facts_.add({id(n[1]), word == "past" ? kPast : kEntry, id(n[0])});
+        if (word == "entry" && InodeId{id(n[1])}.isDirectory()) facts_.add({id(n[0]), kSubdirectory});
         return true;
     }
     if (word != "busy") return false;
@@ -79,70 +87,94 @@ bool FsckJoin::take(std::string_view fact) {
     return true;
 }
 
-Findings FsckJoin::findings() const {
-    Findings out;
-    auto text = [](auto n) { return std::to_string(n); };
-    auto find = [&](std::string key, std::string words) { out.emplace(std::move(key), std::move(words)); };
-    auto missing = [&](const auto& named, const char* what) {
-        for (const auto& [dir, target] : named) {
-            const Node& node = nodes_.at(target);
-            if (!node.there)
-                find(what + text(dir) + " " + text(target),
-                     std::string(what) + " of directory " + text(dir) + " names inode " + text(target) + ", which is not there");
-        }
-    };
-    missing(names_, "an entry");
-    missing(pasts_, "a past entry");
-    // Of each directory: does its way up end at the root?
-    enum class Way : u8 { kUnknown, kUp, kLost };
-    std::unordered_map<u64, Way> ways{{kRoot.value, Way::kUp}};
-    auto wayOf = [&](u64 dir) {
-        std::vector<u64> passed;
-        Way way = Way::kUnknown;
-        while (way == Way::kUnknown) {
-            auto known = ways.find(dir);
-            if (known != ways.end()) {
-                way = known->second == Way::kUnknown ? Way::kLost : known->second; // Unknown: we came by here, a circle
-                break;
-            }
-            ways[dir] = Way::kUnknown;
-            passed.push_back(dir);
-            auto node = nodes_.find(dir);
-            if (node == nodes_.end() || !node->second.there) way = Way::kLost;
-            else dir = node->second.parent;
-        }
-        for (u64 d : passed) ways[d] = way;
-        return way;
-    };
-    for (const auto& [number, n] : nodes_) {
-        if (!n.there) continue;
-        const i64 pins_off = n.pins - n.pasts;
-        const std::string who = text(number);
-        if (pins_off != 0)
-            find("pins " + who + " " + text(pins_off),
-                 "inode " + who + " has " + text(n.pins) + " pins and " + text(n.pasts) + " past entries");
-        if (!InodeId{number}.isDirectory()) {
-            const i64 links_off = n.nlink - n.entries;
-            if (links_off != 0)
-                find("links " + who + " " + text(links_off),
-                     "inode " + who + " has " + text(n.nlink) + " links and " + text(n.entries) + " names");
-            continue;
-        }
-        const u32 wanted = number == kRoot.value || n.closed ? 0 : 1;
-        if (n.entries != wanted)
-            find("names " + who + " " + text(n.entries),
-                 "directory " + who + (n.closed ? ", which is removed," : "") + " has " + text(n.entries) + " names");
-        else if (wanted == 1 && n.named_in != n.parent)
-            find("parent " + who + " " + text(n.parent) + " " + text(n.named_in),
-                 "directory " + who + " is named in " + text(n.named_in) + ", its parent is " + text(n.parent));
-        if (n.closed) continue;
-        const i64 links_off = n.nlink - 2 - n.subdirectories;
-        if (links_off != 0)
-            find("links " + who + " " + text(links_off),
-                 "directory " + who + " has " + text(n.nlink) + " links and " + text(n.subdirectories) + " subdirectories");
-        if (wayOf(number) == Way::kLost) find("way " + who, "directory " + who + " does not lead up to the root");
+struct FsckJoin::Node {
+    Record own; // its `id` is set also if it is not there
+    bool there = false;
+    u64 named_in = 0; // by the last entry
+    i64 entries = 0, pasts = 0, subdirectories = 0;
+};
+
+void FsckJoin::find(std::string key, std::string words) {
+    if (only_ && !only_->contains(key)) return;
+    if (found_.size() < kMostFindings) found_.emplace(std::move(key), std::move(words));
+    else complete_ = false;
+}
+
+void FsckJoin::judge(const Node& n) {
+    if (!n.there) return;
+    const u64 number = n.own.id, parent = n.own.other;
+    const i64 links = n.own.first, pins = n.own.second;
+    const bool closed = n.own.kind == kClosed;
+    if (pins != n.pasts)
+        find(fmt::format("pins {} {}", number, pins - n.pasts),
+             fmt::format("inode {} has {} pins and {} past entries", number, pins, n.pasts));
+    if (!InodeId{number}.isDirectory()) {
+        if (links != n.entries)
+            find(fmt::format("links {} {}", number, links - n.entries),
+                 fmt::format("inode {} has {} links and {} names", number, links, n.entries));
+        return;
     }
-    return out;
+    const i64 wanted = number == kRoot.value || closed ? 0 : 1;
+    if (n.entries != wanted)
+        find(fmt::format("names {} {}", number, n.entries),
+             fmt::format("directory {}{} has {} names", number, closed ? ", which is removed," : "", n.entries));
+    else if (wanted == 1 && n.named_in != parent)
+        find(fmt::format("parent {} {} {}", number, parent, n.named_in),
+             fmt::format("directory {} is named in {}, its parent is {}", number, n.named_in, parent));
+    if (!closed && links != 2 + n.subdirectories)
+        find(fmt::format("links {} {}", number, links - 2 - n.subdirectories),
+             fmt::format("directory {} has {} links and {} subdirectories", number, links, n.subdirectories));
+}
+
+// Each round replaces the directory above by the one above that, so a depth of d takes log2(d) rounds. A directory drops out when
+// the one above it has no record any more, as the root has none. When none drops out, the rest never lead to the root.
+void FsckJoin::judgeWays(SortedRecords ways) {
+    for (bool progress = true; progress;) {
+        progress = false;
+        SortedRecords next(inMemory_);
+        Record above;
+        while (const Record* record = ways.next()) {
+            if (record->kind != kBelow) above = *record;
+            else if (above.id == record->id) addWay(next, record->other, above.other, record->first);
+            else progress = true;
+        }
+        if (outcome_) outcome_ = ways.outcome();
+        ways = std::move(next);
+    }
+    while (const Record* record = ways.next())
+        if (record->kind == kOpen)
+            find(fmt::format("way {}", record->id), fmt::format("directory {} does not lead up to the root", record->id));
+    if (outcome_) outcome_ = ways.outcome();
+}
+
+Findings FsckJoin::findings() {
+    SortedRecords ways(inMemory_);
+    Node node;
+    while (const Record* fact = facts_.next()) {
+        if (fact->id != node.own.id) judge(std::exchange(node, {.own = {fact->id}}));
+        if (fact->kind == kOpen || fact->kind == kClosed) {
+            node.own = *fact;
+            node.there = true;
+        } else if (fact->kind == kSubdirectory) {
+            node.subdirectories++;
+        } else if (fact->kind == kBelow) {
+            // Without a parent, the directory lies below itself, and never drops out.
+            const bool leads_on = fact->id == kRoot.value || (node.there && InodeId{fact->id}.isDirectory());
+            addWay(ways, fact->other, leads_on ? fact->id : fact->other, fact->first);
+        } else {
+            (fact->kind == kEntry ? node.entries : node.pasts)++;
+            if (fact->kind == kEntry) node.named_in = fact->other;
+            const char* what = fact->kind == kEntry ? "an entry" : "a past entry";
+            if (!node.there)
+                find(fmt::format("{}{} {}", what, fact->other, fact->id),
+                     fmt::format("{} of directory {} names inode {}, which is not there", what, fact->other, fact->id));
+        }
+    }
+    judge(node);
+    outcome_ = facts_.outcome();
+    facts_ = SortedRecords(inMemory_);
+    judgeWays(std::move(ways));
+    return std::move(found_);
 }
 
 } // namespace skua::admin

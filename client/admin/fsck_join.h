@@ -9,15 +9,13 @@
 //
 //   FsckJoin join;  for (fact : all facts) join.take(fact);  Findings now = join.findings();  keepCommon(suspicious, now);
 //
-// Pure. Some 100 bytes of memory per inode.
+// It sorts the facts by inode, in a temporary file if they are many (sorted_records.h), so its memory is bounded.
 #pragma once
 
 #include <map>
 #include <string>
 #include <string_view>
-#include <unordered_map>
-#include <vector>
-#include "core/base/types.h"
+#include "client/admin/sorted_records.h"
 
 namespace skua::admin {
 
@@ -28,23 +26,34 @@ void keepCommon(Findings& suspicious, const Findings& now);
 
 class FsckJoin {
 public:
+    static constexpr std::size_t kMostFindings = 200'000;
+
+    // `only`: findings of an earlier look; others are left out. It outlives this object.
+    explicit FsckJoin(const Findings* only = nullptr, std::size_t in_memory = SortedRecords::kInMemory)
+        : only_(only), inMemory_(in_memory), facts_(in_memory) {}
     // False: no fact as we know them.
     bool take(std::string_view fact);
-    Findings findings() const;
+    // Once, after all facts. They are worth nothing unless outcome() is Ok afterwards.
+    Findings findings();
+    const Result<>& outcome() const { return outcome_; }
+    bool complete() const { return complete_; } // false: there were more than kMostFindings
+    std::size_t inMemory() const { return facts_.inMemory(); }
     // What each transaction has locked: findings, if it has ended.
     const std::map<TxnId, Findings>& locks() const { return locks_; }
 
 private:
-    struct Node {
-        i64 nlink = 0, pins = 0;
-        u64 parent = 0;
-        u64 named_in = 0; // by the last entry that was taken
-        u32 entries = 0, pasts = 0, subdirectories = 0;
-        bool there = false, closed = false;
-    };
-    std::unordered_map<u64, Node> nodes_;            // by inode; also of those that are only named
-    std::vector<std::pair<u64, u64>> names_, pasts_; // dir, target: of targets that were not there when they were named
+    struct Node;
+    void find(std::string key, std::string words);
+    void judge(const Node& node);
+    void judgeWays(SortedRecords ways);
+
+    const Findings* only_;
+    std::size_t inMemory_;
+    SortedRecords facts_;
     std::map<TxnId, Findings> locks_;
+    Findings found_;
+    Result<> outcome_ = Ok{};
+    bool complete_ = true;
 };
 
 } // namespace skua::admin

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include "client/admin/endangered.h"
+#include "client/admin/shards.h"
 #include "client/admin/upgrade.h"
 #include "core/base/features.h"
 
@@ -31,7 +32,7 @@ Result<> fits(const Client& client, const Backup& backup) {
         return Error(Code::Invalid,
                      fmt::format("the backup is of cluster {:016x}, this is {:016x}: use the cluster.key of the lost cluster",
                                  backup.head.cluster.value, map.cluster.value));
-    if (map.shards != backup.head.shards)
+    if (map.shards > backup.head.shards)
         return Error(Code::Invalid, fmt::format("the backup has {} shards, this cluster {}: make its registry with --shards {}",
                                                 backup.head.shards, map.shards, backup.head.shards));
     if (client.clock.wall() < backup.head.taken)
@@ -129,6 +130,11 @@ Task<Result<>> restore(Client& client, std::string path, Backup backup) {
     for (const BackedUpGroup& group : backup.end.groups) level = std::max(level, group.level);
     const u64 id = backup.head.backup;
     CO_TRY_OK(co_await raiseLevel(client, id, level));
+    if (client.cluster.shards() < backup.head.shards) { // the registry was made anew with its first options
+        CO_TRY_OK(co_await addShards(client, backup.head.shards - client.cluster.shards()));
+        CO_TRY_OK(co_await client.cluster.refresh());
+        CO_TRY_OK(co_await raiseLevel(client, id, level));
+    }
 
     backup::RestoreDisks disks;
     CO_TRY(disks.rows, co_await sendParts(client, id, path));

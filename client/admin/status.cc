@@ -4,6 +4,7 @@
 #include <algorithm>
 #include "client/admin/endangered.h"
 #include "client/admin/repairs.h"
+#include "client/admin/shards.h"
 #include "client/admin/troubles.h"
 #include "client/admin/upgrade.h"
 #include "core/data/backup.h"
@@ -206,9 +207,7 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
         const bool drained = d.state == registry::DiskState::kDraining && repairs.known && !repairs.referred.contains(d.id.value);
         disks_fine += up || (d.up && drained);
         if (!d.up || d.state == registry::DiskState::kDead) silent.insert(d.domain);
-        std::string server;
-        for (const auto& row : map.disks)
-            if (row.id == d.id) server = serverName(map, row.server, "?");
+        const std::string server = registry::rowWithId(map.disks, d.id) ? serverName(map, d.server, "?") : "";
         out["disks"].push_back({{"id", d.id.value},
                                 {"server", server},
                                 {"state", stateName(d.state)},
@@ -280,6 +279,13 @@ Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble
     judge(client, map, hints, facts, shards, troubles, report);
     nlohmann::json& out = report.facts;
     out["missing_groups"] = missingGroups(map);
+    const auto growth = co_await client.cluster.askShards();
+    const u64 inodes = shards.space ? shards.space->inodes : 0;
+    const u16 wanted = growth ? growth->wanted : map.shards;
+    out["shards"] = {
+        {"count", map.shards}, {"adding", wanted - std::min(wanted, map.shards)}, {"to_add", shardsToAdd(map.shards, inodes)}};
+    out["shards"]["inodes"] = growth ? growth->inodes : std::vector<u64>();
+    report.shards = adviceOnShards(map.shards, wanted, inodes);
     const UpgradeReport levels = reportUpgrade(upgrade);
     out["backup"] = nullptr; // not known
     if (all_led) out["backup"] = co_await askLastBackup(client);

@@ -229,7 +229,9 @@ Task<Result<Attributes>> Editor::once() {
 Task<Result<Attributes>> Editor::writeSpans(FileReader& base, Picture& picture) {
     const u64 covered = base.inlineBytes() ? 0 : base.size();
     // Below the level of patches, this read is NotSupported before any block is written in vain.
-    if (cuts_ && covered > 0) { CO_TRY_OK(co_await client_.metadata.patched(base.content())); }
+    // No content has this id, so the answer is empty.
+    const ContentId nothing = ContentId::make(0, edit_.inode.shard());
+    if (cuts_ && covered > 0) { CO_TRY_OK(co_await client_.metadata.patched(nothing)); }
     const EditPlan plan{picture.changed(), picture.size(), geometry::maxSpan(policy_), cuts_ && covered > 0};
     Ranges ranges;
     ranges.add(0, picture.size());

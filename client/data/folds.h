@@ -3,8 +3,8 @@
 //   while a file is being edited   windows with 512 patched pages; and the fullest ones, while the file has 8,192
 //   after 10 seconds without edits   all windows, if the file has more than 16 patched pages
 //
-// It folds one window at a time, and edits go on meanwhile. Nothing depends on a fold: patches that a client leaves behind stay
-// until the next client edits the file.
+// It folds one full window or several sparse ones at a time, and edits go on meanwhile. Nothing depends on a fold: patches that a
+// client leaves behind stay until the next client edits the file.
 #pragma once
 
 #include <map>
@@ -32,9 +32,13 @@ private:
         Monotonic idle_at, not_before;
         bool crowded = false;
         u32 failures = 0;
+        // The fullest windows of the last listing, the fullest last. Listing them for each fold would cost more than the folds.
+        std::vector<shard::PatchedWindow> windows{};
+        u32 pages = 0; // of the file, as last heard and less those folded since
     };
     Task<> run();
-    Task<Result<bool>> foldOne(InodeId inode, File file, bool idle); // false: nothing was due
+    Task<Result<bool>> foldSome(InodeId inode, File& file, bool idle); // false: nothing was due
+    Task<Result<>> listWindows(InodeId inode, File& file, bool idle);
 
     Client& client_;
     std::map<InodeId, File> files_;

@@ -55,6 +55,8 @@ public:
     // Lets go of what was read ahead and not yet asked for: for files that are open and idle.
     void release() { chunks_.clear(); }
     void setReadAhead(u64 bytes) { readAheadMost_ = bytes; } // 0: none
+    // For a caller that looks at few places far apart: asks the shard for so many spans at a time, and about as many patches.
+    void setSpansAtOnce(u32 spans) { spansAtOnce_ = spans; }
 
 private:
     struct Chunk; // some stripes of one span, being read or read
@@ -78,6 +80,7 @@ private:
     std::list<std::shared_ptr<Chunk>> chunks_;
     u64 next_ = 0; // where a sequential reader goes on
     u64 readAheadMost_ = ~0ull;
+    std::optional<u32> spansAtOnce_;
     u32 streak_ = 0;      // sequential reads in a row
     u64 streakBytes_ = 0; // of those, and of the read before them
     // The blocks that were chosen for the last chunk. The next chunks of the same stretch use them, too.

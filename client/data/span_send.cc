@@ -139,16 +139,11 @@ std::vector<BlockServiceId> placeBlocks(SpanJob& job, u32 count, const std::vect
     wish.disk_class = job.diskClass();
     wish.taken = taken;
     wish.avoid = avoid;
-    const auto& candidates = services.candidatesFor(job.block_length);
-    for (const Candidate& c : candidates)
-        if (services.transfers().quiet(c.service)) wish.avoid.push_back(c.service);
-    std::vector<BlockServiceId> placed;
-    for (std::size_t i : place(candidates, wish, services.random())) placed.push_back(candidates[i].service);
+    std::vector<BlockServiceId> placed = services.place(wish, false);
     if (placed.size() < count) {
-        wish.avoid = avoid;
         wish.count = count - static_cast<u32>(placed.size());
         wish.taken.insert(wish.taken.end(), placed.begin(), placed.end());
-        for (std::size_t i : place(candidates, wish, services.random())) placed.push_back(candidates[i].service);
+        for (const BlockServiceId disk : services.place(wish, true)) placed.push_back(disk);
     }
     if (placed.size() < count) {
         const auto others = services.lastCandidates();

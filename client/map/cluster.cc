@@ -7,7 +7,8 @@ namespace skua::client {
 
 namespace {
 
-constexpr u64 kPollLimit = 30 * kSecond; // the registry answers a waiting GetMap earlier
+constexpr u64 kPollLimit = 30 * kSecond; // the registry answers a waiting question earlier
+constexpr u64 kCrowdSpreadsOver = 8 * kSecond;
 constexpr u64 kHintEvery = 5 * kSecond, kHintUsed = 10 * kSecond, kHintPause = 200 * kMillisecond;
 
 net::CallerLimits limitsOf(u64 attempt_ns, u64 total_ns) {
@@ -21,8 +22,9 @@ net::CallerLimits limitsOf(u64 attempt_ns, u64 total_ns) {
 
 Cluster::Cluster(Clock& clock, net::Transport& transport, std::vector<std::string> registry, Random random)
     : clock_(clock),
+      anyMember_(*this, random.next()),
       caller_(clock, transport, *this, ClientId{}, Random(random.next()), limitsOf(2 * kSecond, 3 * kSecond)),
-      poller_(clock, transport, *this, ClientId{}, Random(random.next()), limitsOf(kPollLimit, 1)) {
+      poller_(clock, transport, anyMember_, ClientId{}, Random(random.next()), limitsOf(kPollLimit, 1)) {
     for (auto& a : registry) registry_.push_back(net::Address{a});
 }
 
@@ -61,17 +63,11 @@ Task<Result<>> Cluster::waitForMap(u64 limit_ns) {
     co_return Ok{};
 }
 
-Task<Result<>> Cluster::refresh() {
-    auto done = co_await ask(false);
-    co_return done;
-}
+Task<Result<>> Cluster::refresh() { return ask({.hints = true, .servers = true}); }
 
-Task<Result<>> Cluster::ask(bool wait) {
-    registry::GetMap request;
-    request.since = map_.version;
-    request.wait = wait;
-    net::GroupCaller& caller = wait ? poller_ : caller_;
-    auto reply = co_await caller.query(kRegistryGroup, request, wait);
+Task<Result<>> Cluster::ask(registry::MapClient::Wish wish) {
+    net::GroupCaller& caller = wish.wait ? poller_ : caller_;
+    auto reply = co_await maps_.ask(caller, map_, wish);
     if (!reply) {
         if (registryAway && !stopping_) registryAway();
         co_return reply.error();
@@ -90,12 +86,15 @@ void Cluster::setRegistry(const std::vector<std::string>& addresses) {
     suspectMap(); // ask there soon
 }
 
-void Cluster::install(registry::GetMap::Reply&& reply) {
-    edition_++;
-    asked_ = clock_.now();
+void Cluster::install(registry::MapClient::News reply) {
     moved_ = false;
+    if (!reply.map && !reply.hinted) return;
+    edition_++;
+    if (reply.hinted) asked_ = clock_.now();
+    else if (inUse()) suspectMap(); // for the hints of new disks
     // A registry that was made anew by mistake does not know the groups: the map of before leads to them.
-    const bool forgets = reply.map && reply.map->cluster == map_.cluster && map_.complete() && !reply.map->complete();
+    const bool forgets = reply.map && reply.map->cluster == map_.cluster && map_.complete() &&
+                         (!reply.map->complete() || reply.map->shards < map_.shards);
     if (reply.map && !forgets && (!known() || reply.map->version > map_.version)) {
         map_ = std::move(*reply.map);
         addresses_.clear();
@@ -136,7 +135,7 @@ void Cluster::install(registry::GetMap::Reply&& reply) {
         services_ = std::move(now);
         if (known()) arrived_.set();
     }
-    for (auto& h : reply.disks)
+    for (const registry::DiskHint& h : maps_.disks())
         if (auto s = services_.find(h.id.value); s != services_.end()) {
             s->second.up = h.up;
             if (h.free != 0 || h.used != 0) {
@@ -151,10 +150,20 @@ void Cluster::install(registry::GetMap::Reply&& reply) {
 }
 
 Task<> Cluster::follow() {
-    u64 pause = 100 * kMillisecond;
+    u64 pause = 100 * kMillisecond, not_kept = 0;
     while (!stopping_) {
-        auto answer = co_await ask(known());
+        const registry::MapClient::Wish wish{.wait = known(), .hints = !known()};
+        const registry::MapVersion before = map_.version;
+        const u64 asked = clock_.now().value;
+        auto answer = co_await ask(wish);
         if (stopping_) break;
+        // The member has too many waiting clients, or too many to tell of a change. Each comes back after a time of its own.
+        not_kept = answer && map_.version == before && clock_.now().value < asked + kSecond ? not_kept + 1 : 0;
+        if (wish.wait && (not_kept > 1 || answer.code() == Code::Busy)) {
+            auto own = stop_.wait(clock_, kSecond + anyMember_.first % kCrowdSpreadsOver);
+            (void)co_await own;
+            continue;
+        }
         if (answer) {
             pause = 100 * kMillisecond;
             // A registry that answers a waiting question at once must not be asked in a tight loop.
@@ -175,9 +184,9 @@ Task<> Cluster::hint() {
         const bool woken = co_await waiting;
         if (stopping_) break;
         wake_.reset();
-        const bool used = used_.value != 0 && clock_.now().value - used_.value < kHintUsed;
-        if (!woken && !used) continue;
-        (void)co_await ask(false);
+        if (!woken && !inUse()) continue;
+        const registry::MapClient::Wish wish{.hints = true};
+        (void)co_await ask(wish);
         if (stopping_) break;
         auto pause = stop_.wait(clock_, kHintPause);
         (void)co_await pause;
@@ -185,8 +194,16 @@ Task<> Cluster::hint() {
     co_return Ok{};
 }
 
-const Service* Cluster::service(BlockServiceId id) {
+bool Cluster::inUse() const { return used_.value != 0 && clock_.now().value - used_.value < kHintUsed; }
+
+// Somebody begins to use hints after a pause: those here may be old.
+void Cluster::noteUse() {
+    if (!inUse() && clock_.now().value - asked_.value > kHintEvery) suspectMap();
     used_ = clock_.now();
+}
+
+const Service* Cluster::service(BlockServiceId id) {
+    noteUse();
     auto found = services_.find(id.value);
     if (found == services_.end()) {
         suspectMap();
@@ -196,9 +213,7 @@ const Service* Cluster::service(BlockServiceId id) {
 }
 
 const std::map<u32, Service>& Cluster::services() {
-    // Somebody begins to use hints after a pause: those here may be old.
-    if (used_.value != 0 && clock_.now().value - used_.value > kHintUsed) suspectMap();
-    used_ = clock_.now();
+    noteUse();
     return services_;
 }
 
@@ -217,6 +232,15 @@ std::vector<net::Address> Cluster::membersOf(GroupId group) {
         if (std::find(hint.leads.begin(), hint.leads.end(), group) != hint.leads.end())
             if (auto at = std::find(members.begin(), members.end(), addressOf(ServerId{id})); at != members.end())
                 std::rotate(members.begin(), at, at + 1);
+    return members;
+}
+
+std::vector<net::Address> Cluster::AnyMember::membersOf(GroupId group) {
+    std::vector<net::Address> members = cluster.membersOf(group);
+    const auto mapped = cluster.groups_.find(group.value);
+    if (cluster.moved_ || mapped == cluster.groups_.end() || mapped->second.empty()) return members;
+    const auto own = std::ranges::find(members, mapped->second[first % mapped->second.size()]);
+    std::rotate(members.begin(), own, own + 1);
     return members;
 }
 

@@ -4,7 +4,8 @@
 //   cluster.start();  CO_TRY_OK(co_await cluster.waitForMap(30 * kSecond));
 //
 // Versions only grow: an older map is never installed over a newer one. While the registry is away the old
-// map goes on serving. Hints (up, free) are refreshed every 5 s, but only while somebody asks for services.
+// map goes on serving. Hints (up, free) are refreshed every 5 s, but only while somebody asks for services. So an idle client
+// only waits for changes of the map, at any member of the registry.
 // Before it dies: stop(), and co_await stopped(); calls under way end by their limits or when the
 // transport is closed in between.
 #pragma once
@@ -18,7 +19,7 @@
 #include "core/async/sync.h"
 #include "core/net/group_caller.h"
 #include "core/net/transport.h"
-#include "registry/messages.h"
+#include "registry/map_client.h"
 
 namespace skua::client {
 
@@ -46,6 +47,8 @@ public:
     Task<Result<>> waitForMap(u64 limit_ns);
     // Asks for map and hints now.
     Task<Result<>> refresh();
+    // Asks how full the shards are. Like refresh(), it waits only a few seconds for the registry.
+    Task<Result<registry::GetShards::Reply>> askShards() { return caller_.query(kRegistryGroup, registry::GetShards()); }
 
     // The configuration names these addresses now: after a restart the registry may have another port.
     void setRegistry(const std::vector<std::string>& addresses);
@@ -78,12 +81,26 @@ public:
 private:
     Task<> follow(); // long polls for newer maps
     Task<> hint();   // hints, while they are used
-    Task<Result<>> ask(bool wait);
-    void install(registry::GetMap::Reply&& reply);
+    Task<Result<>> ask(registry::MapClient::Wish wish);
+    void install(registry::MapClient::News news);
+    void noteUse();
+    bool inUse() const;
+
+    // The registry's members in an order of this client's own, so that waiting clients spread over them.
+    struct AnyMember final : net::GroupDirectory {
+        AnyMember(Cluster& of, u64 first) : cluster(of), first(first) {}
+        std::vector<net::Address> membersOf(GroupId group) override;
+        net::Address addressOf(ServerId server) override { return cluster.addressOf(server); }
+        void suspect(GroupId group) override { cluster.suspect(group); }
+        Cluster& cluster;
+        const u64 first;
+    };
 
     Clock& clock_;
     std::vector<net::Address> registry_;
+    AnyMember anyMember_;
     net::GroupCaller caller_, poller_;
+    registry::MapClient maps_{clock_};
     registry::ClusterMap map_;
     std::map<u32, net::Address> addresses_; // by server
     std::map<u32, std::vector<net::Address>> groups_;

@@ -12,6 +12,7 @@
 #pragma once
 
 #include <map>
+#include <unordered_map>
 #include "core/data/rows.h"
 
 namespace skua::client {
@@ -62,7 +63,7 @@ private:
     Speed speedOf(const Disk* disk, Monotonic now) const;
 
     const u64 jobBytes_;
-    std::map<BlockServiceId, Disk> disks_;
+    std::unordered_map<BlockServiceId, Disk> disks_; // never iterated
     Speed typical_;
 };
 

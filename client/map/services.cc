@@ -201,9 +201,8 @@ void Services::waitEnds() {
 
 std::string Services::describe(BlockServiceId service) {
     std::string text = "disk " + std::to_string(service.value);
-    for (const auto& disk : cluster_.map().disks)
-        for (const auto& server : cluster_.map().servers)
-            if (disk.id == service && server.id == disk.server) text += " (" + server.name + ")";
+    if (const auto* disk = registry::rowWithId(cluster_.map().disks, service))
+        if (const auto* server = registry::rowWithId(cluster_.map().servers, disk->server)) text += " (" + server->name + ")";
     return text;
 }
 
@@ -226,9 +225,16 @@ bool Services::doubtful(BlockServiceId service) {
 const std::vector<Candidate>& Services::candidates() {
     const u64 now = clock_.now().value;
     const auto& all = cluster_.services();
-    if (candidatesEdition_ == cluster_.edition() && now - candidatesAt_.value < kSecond) return candidates_;
+    if (candidatesEdition_ == cluster_.edition() && now < candidatesUntil_.value) return candidates_;
     candidatesEdition_ = cluster_.edition();
-    candidatesAt_ = clock_.now();
+    // Refusals end and failed disks are probed as time passes. Without those, only news can change the candidates.
+    const auto troubled = [&](const auto& one) {
+        const auto disk = all.find(one.first);
+        const Health& h = one.second;
+        const bool trusted = now - h.answered.value < kTrustAnswer;
+        return h.refused_until.value > now || (disk != all.end() && (h.failures != 0 || (trusted && !disk->second.up)));
+    };
+    candidatesUntil_ = {now + (std::ranges::any_of(health_, troubled) ? kSecond : kMinute)};
     candidates_.clear();
     for (const auto& [id, s] : all) {
         Candidate c;
@@ -243,6 +249,7 @@ const std::vector<Candidate>& Services::candidates() {
         }
         candidates_.push_back(std::move(c));
     }
+    placer_ = Placer(candidates_);
     std::map<std::string_view, u64> room;
     for (const Candidate& c : candidates_)
         if (c.writable) {
@@ -258,15 +265,17 @@ const std::vector<Candidate>& Services::candidates() {
     return candidates_;
 }
 
-const std::vector<Candidate>& Services::candidatesFor(u64 bytes) {
+std::vector<BlockServiceId> Services::place(const PlacementWish& wish, bool quiet_too) {
     (void)candidates();
     const Load& load = transfers_.load(Way::kWrite);
     const Monotonic now = clock_.now();
-    for (Candidate& c : candidates_) {
-        c.latency_ns = load.timeFor(c.service, bytes, now);
-        c.queue_ns = load.wait(c.service, now);
-    }
-    return candidates_;
+    const auto pace = [&](const Candidate& c) {
+        return Placer::Pace{load.timeFor(c.service, wish.bytes, now), load.wait(c.service, now),
+                            !quiet_too && transfers_.quiet(c.service)};
+    };
+    std::vector<BlockServiceId> placed;
+    for (const std::size_t i : placer_.place(wish, random_, pace)) placed.push_back(candidates_[i].service);
+    return placed;
 }
 
 u64 Services::roomIn(u32 domains) {

@@ -75,8 +75,8 @@ public:
     Task<> askForRoom(BlockServiceId service, u64 bytes);
     // Where blocks can go now; rebuilt when the map changes.
     const std::vector<Candidate>& candidates();
-    // The same, with the times that blocks of so many bytes would take now.
-    const std::vector<Candidate>& candidatesFor(u64 bytes);
+    // Chooses among them, by the times that the blocks would take now. `quiet_too`: also disks whose servers owe an answer.
+    std::vector<BlockServiceId> place(const PlacementWish& wish, bool quiet_too);
     // Those too that failed lately but that the map calls up: better tried than a block left out.
     std::vector<Candidate> lastCandidates();
     // What could be written to, for who finds too few candidates for blocks of so many bytes.
@@ -157,8 +157,9 @@ private:
     bool ending_ = false;
     std::map<u32, Health> health_;
     std::vector<Candidate> candidates_;
+    Placer placer_; // of candidates_
     u64 candidatesEdition_ = ~0ull;
-    Monotonic candidatesAt_, refreshedAt_, freshenAgain_;
+    Monotonic candidatesUntil_, refreshedAt_, freshenAgain_;
     Monotonic shortSince_, shortAt_; // too few were live: first, last
     std::vector<u64> roomByDomain_;  // of the candidates', the largest first
     u64 hedgeTokens_ = 0;            // a read earns 1, a hedge costs 20

@@ -19,15 +19,19 @@ public:
     Task<> stopped() { return tasks_.all(); }
 
 private:
-    Task<> count(ShardId shard);
+    Task<> count();
 
     Clock& clock_;
     Cluster& cluster_;
     net::GroupCaller& caller_;
-    std::vector<u64> inodes_; // by shard, as counted last
-    Monotonic countedAt_;
+    std::vector<ShardId> crowded_; // as counted last
+    Monotonic countAgain_;
     TaskGroup tasks_;
 };
+
+// How many inodes each shard has. One request to the registry answers that, with numbers that are a second old. Below level 8,
+// and while a new leader of the registry listens, every shard is asked.
+Task<Result<std::vector<u64>>> inodesByShard(Cluster& cluster, net::GroupCaller& caller);
 
 // Has this one clearly more than the others?
 bool isCrowded(const std::vector<u64>& inodes, ShardId shard);

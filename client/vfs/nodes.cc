@@ -126,14 +126,16 @@ void Nodes::hint(const NodePtr& node, InodeId dir, const std::string& name) {
         used.erase(used.begin());
     }
     used.push_back({at, now + keeps_});
-    hints_[at] = node;
+    if (hints_.insert_or_assign(at, node).second) nameBytes_ += name.size();
     node->dir = dir;
     node->name = name;
 }
 
 void Nodes::forgetHint(const Name& name, const Node& node) {
     auto it = hints_.find(name);
-    if (it != hints_.end() && it->second.lock().get() == &node) hints_.erase(it);
+    if (it == hints_.end() || it->second.lock().get() != &node) return;
+    nameBytes_ -= name.name.size();
+    hints_.erase(it);
 }
 
 void Nodes::unhint(InodeId dir, const std::string& name) {

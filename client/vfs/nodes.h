@@ -185,8 +185,11 @@ public:
     u64 tick() { return ++tick_; }
     std::vector<NodePtr> all();
     std::size_t count() const { return nodes_.size(); }
+    // About how much memory the nodes and their names take, without contents and extended attributes.
+    u64 bytes() const { return nodes_.size() * kNodeBytes + hints_.size() * kHintBytes + kCopiesOfAName * nameBytes_; }
 
 private:
+    static constexpr u64 kNodeBytes = sizeof(Node) + 256, kHintBytes = 192, kCopiesOfAName = 3;
     void forgetHint(const Name& name, const Node& node); // if it is this node's
     u64 numberOf(InodeId id) const;                      // of the node that has it
 
@@ -197,6 +200,7 @@ private:
     std::unordered_map<InodeId, u64> renumbered_; // id -> ino, of nodes that have got another id
     std::map<Name, NodePtr> pending_;
     std::map<Name, std::weak_ptr<Node>> hints_;
+    u64 nameBytes_ = 0; // of the hints
     u64 tick_ = 0;
 };
 

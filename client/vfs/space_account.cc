@@ -1,6 +1,7 @@
 #include "client/vfs/space_account.h"
 
 #include <cstring>
+#include <numeric>
 #include <utility>
 #include "client/vfs/vfs.h"
 #include "core/data/geometry.h"
@@ -241,8 +242,11 @@ Task<Result<>> SpaceAccount::spendInode(InodeId dir) {
 // --- what df shows -----------------------------------------------------------------------------------------
 
 Task<Result<>> SpaceAccount::askServers() {
-    CO_TRY(const client::FsSpace now, co_await client::askSpace(vfs_.client));
-    inodes_ = now.inodes;
+    client::Client& client = vfs_.client;
+    (void)co_await client.cluster.refresh();
+    CO_TRY(const auto inodes, co_await client::inodesByShard(client.cluster, client.metadata.caller()));
+    (void)co_await client.claims.refresh();
+    inodes_ = std::accumulate(inodes.begin(), inodes.end(), u64{0});
     co_return Ok{};
 }
 

@@ -34,6 +34,10 @@ enum class Feature : u32 {
 
     kTakenLeases = 7, // A client may lease a directory that exists already.
     kFewerReads = 7,  // A listing brings extended attributes, and an open leaves out bytes that the client has.
+
+    kSummaries = 8,   // Leaders tell the registry which shards have work for block servers, and how many inodes.
+    kAddedShards = 8, // A cluster can get more shards.
+    kKeptEntries = 8, // Followers keep the log entries that another member lacks.
 };
 
 constexpr u32 levelFor(Feature feature) { return static_cast<u32>(feature); }

@@ -45,7 +45,7 @@ concept StrongId = requires(T t) {
 template <class T>
 concept WidenedId = StrongId<T> && requires { typename T::narrow; };
 
-STRONG_ID(ShardId, u16);                // 0 .. shards-1; fixed when a cluster is formatted
+STRONG_ID(ShardId, u16);                // 0 .. shards-1
 WIDENED_ID(ReservationId, u32, 3, u64); // counted by a shard's log; 0 is none
 STRONG_ID(BlockServiceId, u32);         // one disk; 0 is "no service" (a block left out at the commit)
 STRONG_ID(ServerId, u32);               // one metadata or block process's registration; 0 is none
@@ -58,6 +58,8 @@ STRONG_ID(Index, u64);      // 1 is a log's first entry
 STRONG_ID(Generation, u64); // counts the edits of one content
 STRONG_ID(ClusterId, u64);
 STRONG_ID(Incarnation, u32); // fences an older process of the same disk
+
+inline constexpr u16 kMostShards = 4096;
 
 // Which role's machine a group runs, and which one: registry 0, coordinator 0, shard s.
 enum class GroupKind : u8 { kRegistry = 0, kCoordinator = 1, kShard = 2 };

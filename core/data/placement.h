@@ -1,13 +1,16 @@
 // Placement: which block services take the blocks of a span. Pure.
 //
-// Failure domains are drawn at random with a weight of their free space, without repeating one; within a
-// domain a service the same way. Each draw is made twice, and the second wins if it is at least twice as fast
-// ("power of two choices"), so that a slow disk gets less without being named broken.
+// Disks are drawn at random with a weight of their free space, each from a failure domain that has no block of the span yet.
+// Each draw is made twice, and the second wins if it is at least twice as fast ("power of two choices"), so that a slow disk gets
+// less without being named broken.
 //
 // The drawn disk then yields to the one that would finish the block first, among those with about as much free space or more.
-// So no disk idles beside a queued one of its size, and disks of different sizes still fill up together.
+// So no disk idles beside a queued one of its size, and disks of different sizes still fill up together. With more than
+// Placer::kComparedAll disks, only a few more draws are compared, so the time grows with the logarithm of their number.
 #pragma once
 
+#include <functional>
+#include <map>
 #include <span>
 #include <string>
 #include <vector>
@@ -34,8 +37,43 @@ struct PlacementWish {
     std::vector<BlockServiceId> avoid; // failed or slow just now
 };
 
-// Indices into `candidates`, all in distinct domains that are not taken; fewer than wished where there are
-// no more. Deterministic by `random`.
+// Placer: candidates, indexed once for many placements. They must outlive it, and not change.
+class Placer {
+public:
+    static constexpr std::size_t kComparedAll = 64;
+
+    // How a disk does at this moment. It is asked only for the disks that a placement looks at.
+    struct Pace {
+        u64 latency_ns = 0, queue_ns = 0; // as in Candidate
+        bool shunned = false;             // like those in PlacementWish::avoid
+    };
+    using PaceOf = std::function<Pace(const Candidate&)>;
+
+    Placer() = default;
+    explicit Placer(std::span<const Candidate> candidates);
+    // Indices into the candidates, all in distinct domains that are not taken; fewer than wished where there are no more.
+    // Deterministic by `random`.
+    std::vector<std::size_t> place(const PlacementWish& wish, Random& random, const PaceOf& pace) const;
+
+private:
+    class Draw;
+    // Writable disks, by domain and then by id. Each owns as many numbers below the total as its weight.
+    struct Table {
+        std::vector<u32> disks;  // indices of candidates
+        std::vector<u64> ends;   // of their numbers
+        std::vector<u32> starts; // by domain: its first place in `disks`; and the end
+        u64 before(std::size_t place) const { return place == 0 ? 0 : ends[place - 1]; }
+    };
+    void add(Table& table, u32 candidate) const;
+
+    std::span<const Candidate> candidates_;
+    std::vector<u32> domains_; // by candidate; numbered in the order of their names
+    std::vector<u32> byId_;    // indices of candidates
+    Table all_;
+    std::map<std::string, Table, std::less<>> classes_;
+};
+
+// One placement, with the times that the candidates say.
 std::vector<std::size_t> place(std::span<const Candidate> candidates, const PlacementWish& wish, Random& random);
 
 // How many bytes each block of spans can have in all, until too few domains have room: `width` blocks of each span in

@@ -112,6 +112,8 @@ Task<Result<GroupReply>> GroupCaller::once(GroupId group, GroupRequest request, 
         }
         leader_[group.value] = to;
         hung_.erase(group.value);
+        // Any member answers a wait for the map. Now and then a caller starts afresh, so that it returns to its own one.
+        if (sent.waits && group == kRegistryGroup && random_.oneIn(64)) leader_.erase(group.value);
         if (reply.age.value != 0) heard_[group.value] = Heard{reply.age, clock_.now()};
         co_return reply;
     }

@@ -68,6 +68,11 @@ public:
     virtual bool flush() = 0;
     // The rows as they are now, whatever is written later. Holds on to space while it lives; not longer than the Kv.
     virtual std::unique_ptr<Reader> snapshot() const = 0;
+    // From now on, a read fails if it would have to wait for the disk.
+    virtual void beginCachedOnly() {}
+    // Reads may wait again. True: one has failed for that reason, so everything that was read since must be thrown away. The
+    // reader is then not failed().
+    virtual bool endCachedOnly() { return false; }
 };
 
 // The part of a reader whose keys begin with `prefix`.

@@ -1,17 +1,30 @@
 #include "core/store/kv_memory.h"
 
+#include <utility>
+
 namespace skua::store {
+
+bool KvMemory::unreadable(std::string_view key) const {
+    if (cachedOnly_ && cold && cold(key)) return missed_ = true;
+    return spoiltNow(key);
+}
+
+bool KvMemory::endCachedOnly() {
+    cachedOnly_ = false;
+    if (missed_) forgive();
+    return std::exchange(missed_, false);
+}
 
 std::optional<std::string_view> KvMemory::find(std::string_view key, std::string&) const {
     auto at = rows_.find(key);
     if (at == rows_.end()) return std::nullopt;
-    if (spoiltNow(key)) return fail(), std::nullopt;
+    if (unreadable(key)) return fail(), std::nullopt;
     return at->second;
 }
 
 void KvMemory::walk(std::string_view from, std::string_view to, const Visit& visit) const {
     for (auto at = rows_.lower_bound(from); at != rows_.end() && (to.empty() || at->first < to); ++at) {
-        if (spoiltNow(at->first)) return fail();
+        if (unreadable(at->first)) return fail();
         if (!visit(at->first, at->second)) return;
     }
 }

@@ -7,6 +7,7 @@
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
+#include <utility>
 #include "core/base/check.h"
 #include "core/store/rocksdb_log.h"
 #include "core/store/rocksdb_scan.h"
@@ -32,6 +33,7 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     // A turn's rows come sorted: each is looked for from where the last one of its table went.
     o.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(kTablePrefix));
     o.allow_concurrent_memtable_write = false; // one thread writes
+    o.statistics = RocksdbScan::missCounter();
     o.max_open_files = 512;
     o.max_manifest_file_size = kManifestBytes;
     o.keep_log_file_num = 2;
@@ -52,6 +54,7 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     // Index and filters are cut into pieces of 4 KiB: a whole one (megabytes) is larger than a shard of the cache, and
     // would be read and decompressed anew by every lookup (measured: creates fell from 10,000 to 1,600 a second).
     table.block_cache = rocksdb::NewLRUCache(options.cache_bytes, 3);
+    o.blob_cache = table.block_cache;
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
     table.cache_index_and_filter_blocks = true;
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
@@ -80,21 +83,45 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
 KvRocksdb::KvRocksdb() = default;
 KvRocksdb::~KvRocksdb() { files_->end(); }
 
+rocksdb::ReadOptions KvRocksdb::readOptions() const {
+    rocksdb::ReadOptions options;
+    if (cachedOnly_) options.read_tier = rocksdb::kBlockCacheTier;
+    return options;
+}
+
+void KvRocksdb::noteFailure(const rocksdb::Status& status) const {
+    if (cachedOnly_) missed_ = true; // a real error shows again when the read is repeated
+    else trouble_ = status.ToString();
+    fail();
+}
+
+bool KvRocksdb::endCachedOnly() {
+    cachedOnly_ = false;
+    if (missed_) forgive();
+    return std::exchange(missed_, false);
+}
+
 std::optional<std::string_view> KvRocksdb::find(std::string_view key, std::string& room) const {
-    const rocksdb::Status s = db_->Get(rocksdb::ReadOptions(), slice(key), &room);
-    if (s.ok()) return room;
-    if (!s.IsNotFound()) {
-        trouble_ = s.ToString();
-        fail();
+    if (missed_) return fail(), std::nullopt;
+    // If Get() may not read the disk, it returns an empty value for a row that only may exist. A scan tells the difference.
+    room.clear();
+    const rocksdb::Status s = db_->Get(readOptions(), slice(key), &room);
+    if (s.ok() && cachedOnly_ && room.empty()) {
+        bool found = false;
+        walk(key, std::string(key) + '\0', [&](std::string_view, std::string_view value) {
+            room = value;
+            return found = true;
+        });
+        return found ? std::optional<std::string_view>(room) : std::nullopt;
     }
+    if (s.ok()) return room;
+    if (!s.IsNotFound()) noteFailure(s);
     return std::nullopt;
 }
 
 void KvRocksdb::walk(std::string_view from, std::string_view to, const Visit& visit) const {
-    const rocksdb::Status s = scan_->scan({}, from, to, visit);
-    if (s.ok()) return;
-    trouble_ = s.ToString();
-    fail();
+    if (missed_) return fail();
+    if (const rocksdb::Status s = scan_->scan(readOptions(), from, to, visit); !s.ok()) noteFailure(s);
 }
 
 bool KvRocksdb::write(std::span<const RowView> rows) {
@@ -116,6 +143,7 @@ bool KvRocksdb::give(rocksdb::WriteBatch& all, std::span<const RowView> rows) {
     for (const auto& [key, value, fresh] : rows) {
         const rocksdb::Status s = value ? all.Put(slice(key), slice(*value)) : all.Delete(slice(key));
         if (!s.ok()) return false;
+        if (value) scan_->wrote(key);
     }
     rocksdb::WriteOptions options;
     options.disableWAL = true;
@@ -139,6 +167,42 @@ bool KvRocksdb::flush() {
     options.allow_write_stall = true;
     return db_->Flush(options).ok();
 }
+
+bool KvRocksdb::compact(std::string_view from, std::string_view to) {
+    rocksdb::CompactRangeOptions options;
+    options.exclusive_manual_compaction = false;
+    options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
+    const rocksdb::Slice first = slice(from), end = slice(to);
+    return db_->CompactRange(options, &first, &end).ok();
+}
+
+class KvRocksdb::Prefetcher final : public Reader {
+public:
+    explicit Prefetcher(rocksdb::DB& db) : db_(db) {}
+    std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
+        rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
+        const rocksdb::Status s = db_.Get({}, slice(key), &room);
+        if (s.ok()) return room;
+        if (!s.IsNotFound()) fail();
+        return std::nullopt;
+    }
+    void walk(std::string_view from, std::string_view to, const Visit& visit) const override {
+        rocksdb::ReadOptions options;
+        const rocksdb::Slice end = slice(to);
+        if (!to.empty()) options.iterate_upper_bound = &end;
+        options.max_skippable_internal_keys = kMostSkipped;
+        const std::unique_ptr<rocksdb::Iterator> it(db_.NewIterator(options));
+        for (it->Seek(slice(from)); it->Valid(); it->Next())
+            if (!visit({it->key().data(), it->key().size()}, {it->value().data(), it->value().size()})) return;
+        if (!it->status().ok()) fail();
+    }
+
+private:
+    static constexpr u64 kMostSkipped = 4096; // it does not know the gaps that RocksdbScan jumps over
+    rocksdb::DB& db_;
+};
+
+std::unique_ptr<Reader> KvRocksdb::prefetcher() const { return std::make_unique<Prefetcher>(*db_); }
 
 // Reads through RocksDB's own snapshot.
 class KvRocksdb::Snapshot final : public Reader {

@@ -12,6 +12,8 @@
 
 namespace rocksdb {
 class DB;
+class Status;
+struct ReadOptions;
 class WriteBatch;
 } // namespace rocksdb
 
@@ -44,15 +46,25 @@ public:
     // Something waits for room on the disk: a flush, say.
     bool waitsForRoom() const;
     std::unique_ptr<Reader> snapshot() const override;
+    void beginCachedOnly() override { cachedOnly_ = true; }
+    bool endCachedOnly() override;
+    // A reader for another thread, whose purpose is to bring rows into the cache. It may leave out rows that cannot be read.
+    std::unique_ptr<Reader> prefetcher() const;
+    // Gives the disk back the space of rows in [from, to) that are gone. It takes long, and may be called from another thread.
+    bool compact(std::string_view from, std::string_view to);
     // The last refusal in RocksDB's words.
     std::string trouble() const { return trouble_; }
 
 private:
     class Snapshot;
+    class Prefetcher;
+    rocksdb::ReadOptions readOptions() const;
+    void noteFailure(const rocksdb::Status& status) const;
     KvRocksdb();
     bool give(rocksdb::WriteBatch& all, std::span<const RowView> rows);
     mutable std::string trouble_;
-    bool refusedForRoom_ = false;
+    bool refusedForRoom_ = false, cachedOnly_ = false;
+    mutable bool missed_ = false;
     std::unique_ptr<RoomFiles> files_; // outlives db_
     std::unique_ptr<rocksdb::DB> db_;
     std::unique_ptr<RocksdbScan> scan_; // of db_

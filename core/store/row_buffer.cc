@@ -91,6 +91,12 @@ bool RowBuffer::replace(std::string_view from, std::string_view to, const Batch&
     return true;
 }
 
+bool RowBuffer::endCachedOnly() {
+    const bool missed = below_.endCachedOnly();
+    if (missed) forgive();
+    return missed;
+}
+
 bool RowBuffer::settle() { return handDown(); }
 
 bool RowBuffer::handDown() const {

@@ -38,6 +38,8 @@ public:
     bool wantsSettling() const { return gathered_.size() >= kEnough || gatheredBytes_ >= kEnoughBytes; }
     bool flush() override { return settle() && below_.flush(); }
     std::unique_ptr<Reader> snapshot() const override;
+    void beginCachedOnly() override { below_.beginCachedOnly(); }
+    bool endCachedOnly() override;
 
 private:
     static constexpr std::size_t kEnough = 2048, kEnoughBytes = 1u << 20;

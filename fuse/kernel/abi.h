@@ -37,6 +37,13 @@ inline constexpr u32 kRegister = 1, kCommitAndFetch = 2, kAddQueue = 3, kAddPool
 inline constexpr u64 kZeroCopyQueue = 1, kZeroCopyRequest = 1; // in the flags of ADD_QUEUE; of EntryInfo
 inline constexpr u32 kZeroCopyFile = 1u << 8;                  // in open_flags
 
+// A notification (7.45, Linux 6.18): the kernel forgets those of the inodes that nobody uses. Their numbers follow the struct.
+inline constexpr i32 kNotifyPrune = 9;
+struct NotifyPrune {
+    u32 count = 0, padding = 0;
+    u64 spare = 0;
+};
+
 struct EntryInfo {
     u64 flags;
     u64 commitId; // of the request; goes back in CommandArgs

@@ -200,6 +200,18 @@ ssize_t Session::writeReply(int, iovec* iov, int count, void*) {
     return ::writev(serving->device_, iov, count);
 }
 
+bool Session::prune(std::span<const u64> inos) const {
+    constexpr std::size_t kTogether = 4096;
+    for (std::size_t at = 0; at < inos.size(); at += kTogether) {
+        const std::span<const u64> some = inos.subspan(at, std::min(kTogether, inos.size() - at));
+        NotifyPrune body{.count = static_cast<u32>(some.size())};
+        fuse_out_header header{static_cast<u32>(sizeof header + sizeof body + some.size_bytes()), kNotifyPrune, 0};
+        const iovec iov[] = {{&header, sizeof header}, {&body, sizeof body}, {const_cast<u64*>(some.data()), some.size_bytes()}};
+        if (::writev(device_, iov, 3) < 0) return errno != EINVAL;
+    }
+    return true;
+}
+
 // It may come on another queue than its request, perhaps before it.
 void Session::interrupt(const Queue::Interrupt& i) {
     for (auto& q : queues_)

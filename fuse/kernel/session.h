@@ -15,6 +15,7 @@
 #include <fuse3/fuse_lowlevel.h>
 #include <array>
 #include <memory>
+#include <span>
 #include <string>
 #include <vector>
 #include "core/async/loops.h"
@@ -75,6 +76,8 @@ public:
     void expireName(u64 dir, const std::string& name, bool only = true) const;
     // The same on every kernel, for a name that is known to be gone: the kernel treats it as deleted.
     void removeName(u64 dir, const std::string& name) const { expireName(dir, name, false); }
+    // The kernel forgets those of these inodes that nobody uses. On a thread that does not serve. False: it cannot do that.
+    bool prune(std::span<const u64> inos) const;
     bool expiresNames() const { return expiresNames_; }
     // Takes the mount point away at once; `ended` comes when its last user has gone. On a thread that does
     // not serve: the kernel may send requests (dirty pages) and wait for them. Another mount that has taken its place stays.

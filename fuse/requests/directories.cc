@@ -26,7 +26,8 @@ Task<Result<>> readdir(Mount& mount, Request& request, Listing* listing, u64 off
         const std::size_t n = plus ? fuse_add_direntry_plus(request.raw(), nullptr, 0, name, nullptr, 0)
                                    : fuse_add_direntry(request.raw(), nullptr, 0, name, nullptr, 0);
         if (n > size - out.size()) return false;
-        const NodePtr known = mount.nodes.find(item.inode), taken = plus ? listing->take(item) : nullptr;
+        const NodePtr known = mount.nodes.find(item.inode);
+        const NodePtr taken = plus && (known || mount.nodeLimit.admitsListed()) ? listing->take(item) : nullptr;
         fuse_entry_param e{}; // without a node it is but a name to the kernel
         e.attr.st_ino = known ? known->ino : Nodes::inoOf(item.inode);
         e.attr.st_mode = typeOf(item.inode, item.attributes);

@@ -23,6 +23,7 @@ Task<Result<>> lookup(Mount& mount, Request& request, u64 parent, std::string na
 
 void onLookup(fuse_req_t req, fuse_ino_t parent, const char* name) {
     if (name == std::string_view(".") || name == std::string_view("..")) return onLookupByNumber(req, parent, name[1] == '.');
+    Mount::of(req).nodeLimit.lookedUp();
     serve(req, lookup, parent, name);
 }
 

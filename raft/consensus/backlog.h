@@ -1,5 +1,6 @@
-// Backlog: applied entries that have left the leader's memory while a follower still lacks them. They wait in a temporary file,
-// so that the follower can catch up without a snapshot of all rows.
+// Backlog: applied entries that have left a replica's memory while a follower still lacks them. They wait in a temporary file,
+// so that the follower can catch up without a snapshot of all rows. The other followers keep one, too, in case the leader
+// changes.
 //
 //   | backlog, in parts of one Append each | GroupLog, in memory |
 //   ^ start()                              ^ the log's base
@@ -12,6 +13,8 @@
 #include "raft/consensus/group_log.h"
 
 namespace skua::raft {
+
+inline constexpr u64 kBacklogFor = 30 * kMinute; // a follower that is silent for longer gets a snapshot
 
 // Its destructor frees the space.
 class BacklogFile {

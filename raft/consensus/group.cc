@@ -45,6 +45,7 @@ void Group::step(Moment now, Input input, GroupEffects& out) {
     const bool applied = std::holds_alternative<RowsApplied>(input);
     std::visit([this](auto&& i) { on(std::move(i)); }, std::move(input));
     if (tick || (leads() && !applied)) handOut(); // a follower's log goes first, its rows have time
+    if (!leads() && !backlog_.empty() && (now_ >= keepUntil_ || backlog_.mustGo())) backlog_.clear();
     CHECK(commit_ <= log_.last() && durable_ <= log_.last() && handedOut_ <= commit_);
     wakeAt_ = leads() ? beatAt_ : electionAt_;
     if (!leads() && !reads_.empty())
@@ -175,7 +176,7 @@ void Group::trim() {
 
 void Group::dropUpTo(Index i) {
     if (i <= log_.base().index) return;
-    if (leads() && followerNeeds(i)) backlog_.add(log_, i, options_.append_bytes, options_.backlog_file);
+    if (leads() ? followerNeeds(i) : now_ < keepUntil_) backlog_.add(log_, i, options_.append_bytes, options_.backlog_file);
     else backlog_.clear();
     log_.dropUpTo(i);
 }
@@ -283,6 +284,10 @@ void Group::on(const GroupMessage& m, Append& a) {
     // Who sent nothing new wants to hear that we live, not wait for the disk.
     answer.durable = entries.empty() ? std::min(match, durable_) : match;
     send(m.from, answer, entries.empty() ? voteWrite_ : std::max(voteWrite_, writeOf(match)));
+}
+
+void Group::on(const GroupMessage& m, KeepEntries& keep) {
+    if (!leads() && leader_ == m.from) keepUntil_ = Monotonic{keep.wanted ? now_.value + kBacklogFor : 0};
 }
 
 // Where the logs may part, so that one more try is enough for each term that they differ in.

@@ -169,6 +169,7 @@ private:
     void on(const GroupMessage&, StandNow&);
     void on(const GroupMessage&, AskIndex&);
     void on(const GroupMessage&, TellIndex&);
+    void on(const GroupMessage&, KeepEntries&);
 
     // roles (group_vote.cc)
     bool alone() const { return members().voters.size() == 1 && members().votes(options_.self); }
@@ -202,6 +203,8 @@ private:
     Index oldest() const { return backlog_.empty() ? log_.base().index : backlog_.start(); } // entries after it can be sent
     Term termAt(Index i) const { return i < log_.base().index ? backlog_.termAt(i) : log_.termAt(i); } // from oldest() on
     bool followerNeeds(Index last) const;
+    bool lags(const Peer& p) const;
+    void askToKeep();
     void beat();
     bool quiet(const Peer& p) const { // nothing to tell it, nothing to hear from it
         return p.flow == Flow::kReplicate && p.match == log_.last() && p.committed == commit_ && !p.needsRows;
@@ -251,9 +254,12 @@ private:
     u32 waits_ = 0; // timeouts since a leader was heard
     Monotonic electionAt_, noVoteUntil_;
     std::set<Member, MemberLess> votes_;
+    Backlog backlog_;
+    Monotonic keepUntil_; // a follower keeps a backlog so long
     // while it leads
     std::map<Member, Peer, MemberLess> peers_;
-    Backlog backlog_;
+    std::optional<Index> keptAt_; // what was committed when followers were last asked to keep entries
+    Index commitAtBeat_;
     Index firstOfTerm_;
     Monotonic beatAt_, ledSince_, lastAt_; // lastAt_: when the last entry was made, or the lead began
     bool leaseGone_ = false;

@@ -1,6 +1,7 @@
 // Group: what a leader does. Its followers' progress, commits, leases and reads, members, handing over.
 #include <algorithm>
 #include <array>
+#include <utility>
 #include "core/base/probe.h"
 #include "raft/consensus/group.h"
 
@@ -9,7 +10,6 @@ namespace skua::raft {
 namespace {
 constexpr u64 kPromoteLag = 1000;         // entries that a learner may be behind when it becomes a voter
 constexpr std::size_t kMaxReads = 65'536; // waiting for a majority to confirm the leader
-constexpr u64 kBacklogFor = 30 * kMinute; // a follower that is silent for longer gets a snapshot
 } // namespace
 
 // `begins_term`: with an empty entry, by which earlier ones can commit. (A new group begins with its Format.)
@@ -23,6 +23,9 @@ void Group::lead(bool begins_term) {
     ledSince_ = now_;
     beatAt_ = Monotonic{now_.value + options_.heartbeat_ns};
     lastAt_ = now_;
+    commitAtBeat_ = commit_;
+    keptAt_.reset();
+    if (now_ < std::exchange(keepUntil_, {})) keptAt_ = Index{}; // the others keep entries, too, and must hear when to stop
     peers_.clear();
     syncPeers();
     firstOfTerm_ = begins_term ? Index{log_.last().value + 1} : log_.last();
@@ -118,6 +121,21 @@ bool Group::followerNeeds(Index last) const {
     });
 }
 
+// It lacks entries that were committed a beat ago, and can still get them from the log.
+bool Group::lags(const Peer& p) const {
+    return !p.leftBehind && p.match < commitAtBeat_ && now_.value < std::max(p.heard, ledSince_).value + kBacklogFor;
+}
+
+// An idle group says nothing, however long a member is away.
+void Group::askToKeep() {
+    const bool wanted = std::ranges::any_of(peers_, [this](const auto& peer) { return lags(peer.second); });
+    if (wanted ? keptAt_ != commit_ : keptAt_.has_value())
+        for (const auto& [id, p] : peers_)
+            if (p.voter && (!wanted || !lags(p))) send(id, KeepEntries{wanted}, voteWrite_);
+    keptAt_ = wanted ? std::optional(commit_) : std::nullopt;
+    commitAtBeat_ = commit_;
+}
+
 // For one Append.
 std::vector<Bytes> Group::entriesAfter(Index previous) {
     if (previous < log_.base().index) {
@@ -176,6 +194,7 @@ void Group::beat() {
         return follow(term_, {});
     }
     if (!backlog_.empty() && (!followerNeeds(log_.base().index) || backlog_.mustGo())) backlog_.clear();
+    if (options_.backlog_file) askToKeep();
     if (transfer_.store != 0 && now_ >= transferUntil_) {
         // It did not stand. If it was told to, it still may, at any time: there is no lease in this term any more.
         declined_ = std::exchange(transfer_, {});

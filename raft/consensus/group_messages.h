@@ -75,11 +75,19 @@ struct TellIndex {
     Index index;
     FIELDS(token, leads, index)
 };
+// From the leader to the followers that are up to date: whether another member lacks entries. A follower keeps the entries that
+// leave its memory while this is so, because it may become the leader (backlog.h).
+struct KeepEntries {
+    static constexpr u8 kTag = 8;
+    SINCE(8)
+    bool wanted = false;
+    FIELDS(wanted)
+};
 struct GroupMessage {
     GroupId group;
     Member from, to;
     Term term;
-    std::variant<AskVote, Vote, Append, Appended, StandNow, AskIndex, TellIndex> body;
+    std::variant<AskVote, Vote, Append, Appended, StandNow, AskIndex, TellIndex, KeepEntries> body;
     FIELDS(group, from, to, term, body)
 };
 

@@ -98,8 +98,9 @@ void Group::follow(Term term, Member leader) {
     out_->changed = true;
     failReads();
     if (leads()) {
+        if (!backlog_.empty() || std::ranges::any_of(peers_, [this](const auto& peer) { return lags(peer.second); }))
+            keepUntil_ = Monotonic{now_.value + kBacklogFor};
         peers_.clear();
-        backlog_.clear();
         transfer_ = {};
         drawTimeout();
     }

@@ -2,10 +2,12 @@
 // (shell.h) or the simulator carries it out.
 #pragma once
 
+#include <functional>
 #include <string>
 #include <vector>
 #include "core/base/result.h"
 #include "core/net/group.h"
+#include "core/store/kv.h"
 #include "raft/log/segment_format.h"
 
 namespace skua::raft {
@@ -33,6 +35,12 @@ struct Effects {
         ServerId to;
         std::string body;
     };
+    struct Fetch { // to be run on another thread with the rows of all groups, then Server::fetched(group, number)
+        GroupId group;
+        u64 number = 0;
+        bool recent = false; // it needs the rows that were written last, too
+        std::function<void(const store::Reader&)> job;
+    };
     std::vector<RecordToWrite> log; // to append, in order, as write number `write`
     u64 write = 0;                  // 0: nothing to append
     std::vector<Frame> frames;
@@ -42,6 +50,8 @@ struct Effects {
     std::vector<HostReply> host_replies;
     std::vector<Call> calls;
     std::vector<Tell> tells;
+    std::vector<Fetch> fetches;
+    std::vector<GroupId> freed;    // their rows are gone, and the disk can have the space back
     std::vector<std::string> said; // lines for the process's log
     bool rows_refused =
         false; // the disk refused a write, and not for lack of room: the process has to end; its next start replays the log

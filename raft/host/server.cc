@@ -141,6 +141,11 @@ void Server::heard(Moment now, GroupId group, u64 token, const Result<std::strin
     if (Replica* g = find(group)) g->heard(now, token, answer, out);
 }
 
+void Server::fetched(Moment now, GroupId group, u64 number, Effects& out) {
+    if (Replica* g = find(group)) g->fetched(now, number, out);
+    lookAtTouched(now, out);
+}
+
 void Server::hostRequest(Moment now, u64 token, std::string_view body, Effects& out) {
     auto say = [&](Result<std::string> reply) { out.host_replies.push_back({token, std::move(reply)}); };
     HostRequest request;
@@ -252,6 +257,17 @@ void Server::tick(Moment now, Effects& out) {
         return g && g->group() ? g->group()->self() : Member{};
     };
     shared_.receiver.tick(now, self, shared_.frames);
+}
+
+// A group that lacks members may be in the middle of a recovery, and every copy of it is then worth keeping.
+void Server::freeLeftGroups(Moment now, const registry::ClusterMap& map, Effects& out) {
+    for (const registry::GroupRow& row : map.groups) {
+        Replica* g = find(row.id);
+        if (!g) continue;
+        const bool whole = row.formatted && row.members.size() >= map.replicas;
+        const Index configuration{whole ? row.configuration : 0};
+        g->freeIfLeft(now, {row.members, row.learners}, configuration, map.local ? kFreeLeftLocalNs : kFreeLeftNs, out);
+    }
 }
 
 // Followers that miss their leader stand when their own time has come, not together.
@@ -412,6 +428,19 @@ u32 Server::leastLevel() const {
     for (const auto& [_, g] : groups_)
         if (g->leading() && (least == 0 || g->rows().level() < least)) least = g->rows().level();
     return least;
+}
+
+std::vector<GroupSummary> Server::summaries() const {
+    std::vector<GroupSummary> all;
+    if (shared_.readyLevel < levelFor(Feature::kSummaries)) return all;
+    for (const auto& [id, g] : groups_) {
+        if (!g->leading()) continue;
+        GroupSummary summary{.group = id, .level = g->rows().level()};
+        g->rows().machine().summarize(g->rows().reader(), summary);
+        if (!shared_.kv.failed()) all.push_back(std::move(summary));
+        shared_.kv.forgive(); // the next request that needs these rows deals with it
+    }
+    return all;
 }
 
 std::map<GroupId, Index> Server::appliedIndexes() const {

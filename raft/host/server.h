@@ -20,10 +20,15 @@
 #include <vector>
 #include "raft/replica/replica.h"
 
+namespace skua::registry {
+struct ClusterMap;
+}
+
 namespace skua::raft {
 
 inline constexpr u64 kTickNs = 50 * kMillisecond;      // how often tick() is wanted while something happens
 inline constexpr u64 kLeastTickNs = 20 * kMillisecond; // between two ticks, when followers are to stand
+inline constexpr u64 kFreeLeftNs = 10 * kMinute, kFreeLeftLocalNs = 5 * kSecond;
 inline constexpr std::size_t kMaxGroups = 8'192;
 
 struct GroupMembers {
@@ -65,6 +70,7 @@ public:
     void hostRequest(Moment now, u64 token, std::string_view body, Effects& out);
     void durable(Moment now, u64 write, Effects& out);
     void heard(Moment now, GroupId group, u64 token, const Result<std::string>& reply, Effects& out);
+    void fetched(Moment now, GroupId group, u64 number, Effects& out);
     // A PeerFrame of another host.
     void frame(Moment now, std::string_view body, Effects& out);
     void rowsFlushed(Moment now, u64 number, Effects& out);
@@ -79,6 +85,10 @@ public:
     // The folder of every server of the cluster has this level: groups that we lead rise to it (Replica::raiseLevel).
     void setReadyLevel(u32 level) { shared_.readyLevel = std::max(shared_.readyLevel, level); }
     u32 leastLevel() const; // of the groups that we lead; 0: none
+    // Of the groups that we lead, for the registry. Empty below the level at which every server knows them.
+    std::vector<GroupSummary> summaries() const;
+    // Drops the rows of groups that have gone on without this server for a while. The owner calls it every few seconds.
+    void freeLeftGroups(Moment now, const registry::ClusterMap& map, Effects& out);
     // When tick() is wanted next: often while something happens.
     u64 nextTickNs(Monotonic now) const;
 

@@ -53,7 +53,7 @@ bool Directory::install(const registry::ClusterMap& map, const std::vector<regis
         log::warn("map refused: it has no server any more number={}", map.version.number);
         return false;
     }
-    if (map_.complete() && !map.complete()) {
+    if (map_.complete() && (!map.complete() || map.shards < map_.shards)) {
         static log::OncePerSecond often;
         if (often.allow())
             log::error(
@@ -69,13 +69,13 @@ bool Directory::install(const registry::ClusterMap& map, const std::vector<regis
 }
 
 Task<> followMap(Clock& clock, net::GroupCaller& caller, Directory& directory, const bool& stopping) {
+    registry::MapClient registry(clock);
     while (!stopping) {
-        registry::GetMap get;
-        get.since = directory.map().version;
-        get.wait = get.since != registry::MapVersion{};
-        auto reply = co_await caller.query(kRegistryGroup, get, get.wait);
-        const bool installed = reply && reply->map && directory.install(*reply->map, reply->disks);
-        if (reply && directory.hinted && (installed || !reply->map)) directory.hinted(reply->disks);
+        const registry::MapClient::Wish wish{.wait = directory.map().version != registry::MapVersion{},
+                                             .hints = directory.installed || directory.hinted};
+        auto reply = co_await registry.ask(caller, directory.map(), wish);
+        const bool installed = reply && reply->map && directory.install(*reply->map, registry.disks());
+        if (reply && directory.hinted && (installed || !reply->map)) directory.hinted(registry.disks());
         if (installed) continue;
         Sleep nap(clock, reply && !reply->map ? 10 * kMillisecond : 500 * kMillisecond);
         co_await nap;

@@ -7,7 +7,7 @@
 #include <functional>
 #include "core/async/sync.h"
 #include "core/net/group_caller.h"
-#include "registry/messages.h"
+#include "registry/map_client.h"
 
 namespace skua::raft {
 
@@ -38,7 +38,7 @@ private:
     Event changed_;
 };
 
-// Long-polls the registry for newer maps; ends when `stopping`.
+// Long-polls the registry for newer maps, and for hints if the directory wants them; ends when `stopping`.
 Task<> followMap(Clock& clock, net::GroupCaller& caller, Directory& directory, const bool& stopping);
 
 } // namespace skua::raft

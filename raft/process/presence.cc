@@ -49,6 +49,7 @@ Task<> Presence::keep(registry::Register self, std::string dir, const Server& se
         for (const auto& [group, _] : server.appliedIndexes())
             if (server.leads(group)) beat.leads.push_back(group);
         beat.groups = otherThanMapped(server);
+        beat.summaries = server.summaries();
         auto heard = co_await registrar_.query(kRegistryGroup, beat);
         if (!heard) {
             const Code code = heard.error().code;

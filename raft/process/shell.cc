@@ -21,11 +21,13 @@
 #include "raft/log/backlog_files.h"
 #include "raft/log/log_cut.h"
 #include "raft/log/log_rest.h"
+#include "raft/process/cache_size.h"
 #include "raft/process/cluster_level.h"
 #include "raft/process/map_file.h"
 #include "raft/process/observed.h"
 #include "raft/process/presence.h"
 #include "raft/process/registry_peers.h"
+#include "raft/process/rows_upkeep.h"
 #include "raft/replica/replica_rows.h"
 #include "raft/replica/with_backup.h"
 
@@ -61,9 +63,11 @@ constexpr u64 kAskNs = 500 * kMillisecond;
 
 class Shell final : net::Handler, Guest {
 public:
-    Shell(Ring& ring, const HostOptions& options, HostRole role, net::Keys keys, DataDir dir, Directory::Addresses registry)
+    Shell(Ring& ring, const HostOptions& options, HostRole role, net::Keys keys, DataDir dir, Directory::Addresses registry,
+          u64 cache_bytes)
         : ring_(ring),
           options_(options),
+          cacheBytes_(cache_bytes),
           role_(std::move(role)),
           keys_(std::move(keys)),
           dir_(std::move(dir)),
@@ -91,7 +95,8 @@ public:
     }
 
     Result<> open() {
-        TRY(kv_, store::KvRocksdb::open(dir_.rowsPath()));
+        TRY(kv_, store::KvRocksdb::open(dir_.rowsPath(), {.cache_bytes = cacheBytes_}));
+        upkeep_ = std::make_unique<RowsUpkeep>(ring_, *kv_);
         rows_ = std::make_unique<store::RowBuffer>(*kv_);
         const net::Keys keys = keys_;
         auto machine = role_.machine;
@@ -101,6 +106,7 @@ public:
         own.process = randomFromKernel();
         own.name = options_.name;
         own.backlog_file = backlogFilesIn(dir_.path(), kBacklogBytes, [this] { return room_.tight(); });
+        own.fetches = true;
         own.clock = [this] { return ring_.now(); };
         server_ = std::make_unique<Server>(
             *rows_,
@@ -131,6 +137,7 @@ public:
                 log_.reset();
                 server_.reset();
                 rows_.reset();
+                upkeep_.reset();
                 kv_.reset();
                 TRY_OK(dir_.giveUp(registryNow()));
                 TRY_OK(dir_.setAside());
@@ -180,6 +187,7 @@ public:
         ring_.spawn(room_.watch(*server_, *log_, *kv_, presence_.changed()));
         if (role_.role == registry::ServerRole::kRegistry) ring_.spawn(peers_.find());
         log::info("listening name={} address={} {}", options_.name, told_.text, versionText());
+        log::info("caches rows mib={}", cacheBytes_ >> 20);
     }
 
 private:
@@ -377,6 +385,8 @@ private:
             replies_.erase(at);
         }
         if (server_->behind() || server_->wantsTurn() || rows_->wantsSettling()) behind_.pulse();
+        for (auto& f : now_due.fetches) tasks_.spawn(fetch(std::move(f)));
+        for (const GroupId group : now_due.freed) tasks_.spawn(upkeep_->giveBack(group));
         for (auto& c : now_due.calls) tasks_.spawn(call(c.group, c.to, std::move(c.body), c.token));
         for (auto& t : now_due.tells) tasks_.spawn(tell(t.group, std::move(t.address), std::move(t.body), t.token));
     }
@@ -419,6 +429,13 @@ private:
             ::_exit(1);
         }
         server_->rowsFlushed(now(), number, effects_);
+        ring_.prepareSoon(*this);
+        co_return Ok{};
+    }
+    Task<> fetch(Effects::Fetch fetch) {
+        if (fetch.recent) (void)settle();
+        co_await upkeep_->fetch(std::move(fetch.job), fetch.recent);
+        server_->fetched(now(), fetch.group, fetch.number, effects_);
         ring_.prepareSoon(*this);
         co_return Ok{};
     }
@@ -528,6 +545,7 @@ private:
             co_await nap;
             // Without its folder RocksDB fails at a flush, for good; what it has in memory can be read until then.
             if (!log_->trouble().empty() || room_.folderLost()) continue;
+            server_->freeLeftGroups(now(), directory_.map(), effects_); // the next tick carries that out
             // Who has a new group too is in flushed rows from the start: a start that finds no log asks that.
             const auto applied = server_->appliedIndexes();
             const i64 groups = std::count_if(applied.begin(), applied.end(), [](const auto& g) { return g.second.value > 0; });
@@ -562,6 +580,7 @@ private:
     }
     Ring& ring_;
     const HostOptions options_;
+    const u64 cacheBytes_;
     HostRole role_;
     net::Keys keys_;
     DataDir dir_;
@@ -580,6 +599,7 @@ private:
     MapFile map_;
     std::unique_ptr<store::KvRocksdb> kv_;
     std::unique_ptr<store::RowBuffer> rows_; // over kv_
+    std::unique_ptr<RowsUpkeep> upkeep_;
     std::unique_ptr<Server> server_;
     std::unique_ptr<SegmentLog> log_;
     Effects effects_;
@@ -618,6 +638,7 @@ void hostFlags(Flags& flags, HostOptions& options) {
     for (const char* needed : {"--name", "--dir"}) flags.require(needed);
     flags.option("--advertise", options.advertise, net::kAdvertiseHelp);
     flags.option("--address-file", options.address_file, "File that gets the server's address when it listens");
+    flags.option("--cache-mib", options.cache_mib, kCacheHelp);
     flags.option("--monitor", options.monitor, net::kMonitorHelp);
 }
 
@@ -633,6 +654,8 @@ int runHost(const HostOptions& options, HostRole role) {
     auto config = Config::find(options.common.config);
     if (!config) return fail(config.error().detail);
     if (auto fine = net::checkRegistry(options.common.registry, *config); !fine) return fail(fine.error().detail);
+    const auto cache = cacheBytes(options.cache_mib, *config, role.role, usableMemory());
+    if (!cache) return fail(cache.error().detail), 2;
     auto key = config->clusterKey();
     if (!key) return fail(key.error().detail);
     auto keys = net::Keys::load(*key);
@@ -654,7 +677,7 @@ int runHost(const HostOptions& options, HostRole role) {
         if (!addresses) return {};
         return *addresses;
     };
-    auto shell = std::make_unique<Shell>(*ring, options, std::move(role), *keys, std::move(*dir), registry);
+    auto shell = std::make_unique<Shell>(*ring, options, std::move(role), *keys, std::move(*dir), registry, *cache);
     if (auto opened = shell->open(); !opened) return fail(opened.error().message());
     shell->start();
     ring->spawn(endOnSignal(signals));

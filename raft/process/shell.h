@@ -47,6 +47,7 @@ struct HostOptions {
     std::string name;         // "shard-0"
     std::string advertise;    // --advertise (core/net/advertise.h)
     std::string address_file; // written once listening: the first address
+    std::string cache_mib;    // --cache-mib (cache_size.h)
     std::string monitor;      // --monitor (core/net/monitor.h)
     u64 segment_bytes = 64u << 20;
 };

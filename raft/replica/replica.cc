@@ -2,8 +2,10 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include <ranges>
 #include "core/base/log.h"
 #include "core/base/probe.h"
+#include "raft/replica/backup.h"
 #include "raft/replica/leader_effects.h"
 
 namespace skua::raft {
@@ -22,6 +24,7 @@ bool renumbered(const std::vector<Member>& known, const std::vector<Member>& tol
                });
     });
 }
+constexpr std::size_t kFetchedTogether = 64;  // entries
 constexpr u64 kHandOverAgainNs = 1 * kSecond; // after a transfer that did not work
 constexpr const char* kAloneUnreadable = "its rows cannot be read, and the group has no other member; check the disk";
 } // namespace
@@ -33,6 +36,7 @@ Replica::Replica(GroupId id, std::unique_ptr<StateMachine> machine, Shared& shar
       shared_(shared),
       rows_(shared.kv, id, std::move(machine)),
       requests_(*this, shared),
+      fetches_(id),
       clock_(shared.hosts, rows_),
       past_(id) {
     if (shared_.kv.failed()) { // how far the rows are is not known, so nothing may be applied to them
@@ -184,13 +188,14 @@ Error Replica::step(Moment now, Input input, Effects& out) {
     if ((!quiet || !effects.sends.empty()) && !std::exchange(active_, true)) shared_.active.push_back(this);
     Error refused = std::move(effects.refused);
     take(now, effects, out);
-    if (group_ && group_->behind() && !std::exchange(behind_, true)) shared_.behind.push_back(this);
+    if (group_ && group_->behind() && applyWaits_ == 0 && !std::exchange(behind_, true)) shared_.behind.push_back(this);
     return refused;
 }
 
 void Replica::take(Moment now, GroupEffects& effects, Effects& out) {
     shared_.log.add(id_, effects.records, effects.write);
-    for (auto& s : effects.sends) hold(std::move(s));
+    for (auto& s : effects.sends)
+        if (!std::holds_alternative<KeepEntries>(s.message.body) || rows_.has(Feature::kKeptEntries)) hold(std::move(s));
     const bool more = !effects.committed.empty();
     for (Entry& entry : effects.committed) unapplied_.push_back(std::move(entry));
     if (more) applyDue(now, out);
@@ -247,12 +252,12 @@ void Replica::catchUp(Moment now, Effects& out) {
 void Replica::tick(Moment now, Effects& out) {
     if (group_ && group_->wakeAt() <= now.monotonic) (void)step(now, Tick{}, out);
     requests_.answerConfirmed(now, out);
+    requests_.tick(now, out);
     if (leading_) raiseLevel(now, out);
     if (!leading_) return;
     // A group in which nothing happens has little to look at.
     const bool quiet = now.monotonic.value > appliedAt_.value + kQuietNs && !rows_.machine().busy();
     if (!quiet || now.monotonic.value >= ledAt_.value + kQuietTickNs) lead(now, out);
-    requests_.tick(now, out);
 }
 
 // While the log has no room the leader says the same again and again, and the answers wait: the last one says it all.
@@ -293,16 +298,44 @@ void Replica::touch() {
 
 // In order. What the rows do not take for lack of room waits, and so does all behind it.
 void Replica::applyDue(Moment now, Effects& out) {
-    while (!unapplied_.empty() && !shared_.kv.full()) {
-        if (!apply(unapplied_.front(), out)) break;
+    while (!unapplied_.empty() && !shared_.kv.full() && applyWaits_ == 0) {
+        if (!apply(now, unapplied_.front(), out)) break;
         unapplied_.pop_front();
     }
     if (readFailed(now, out) && group_ && !group_->needsRows()) stop(kAloneUnreadable, &out); // it is alone
 }
 
-bool Replica::apply(const Entry& entry, Effects& out) {
+void Replica::resumeApplying(Moment now, Effects& out) {
+    applyDue(now, out);
+    if (!group_) return;
+    roleOf(now, out);
+    (void)step(now, RowsApplied{rows_.applied().index}, out);
+}
+
+// The entries behind the first are likely to miss the cache, too.
+void Replica::fetchUnapplied(Moment now, Effects& out) {
+    PROBE("an entry waits until its rows are in the cache");
+    std::vector<StateMachine::Prefetch> jobs;
+    for (const Entry& entry : unapplied_ | std::views::take(kFetchedTogether)) {
+        fetchedUpTo_ = entry.index;
+        if (entry.kind != EntryKind::kCommand || !rows_.machine().waitsForRows(entry.payload.value)) continue;
+        const Command command{entry.client, entry.request, entry.server, entry.own, entry.payload.value};
+        jobs.push_back(rows_.machine().prefetch({entry.wall, entry.age, true, rows_.level()}, command));
+    }
+    applyWaits_ = fetches_.begin(now.monotonic, std::move(jobs), true, out);
+}
+
+void Replica::fetched(Moment now, u64 number, Effects& out) {
+    fetches_.end(number);
+    if (number != applyWaits_) return requests_.fetched(now, number, out);
+    applyWaits_ = 0;
+    if (group_) resumeApplying(now, out);
+}
+
+bool Replica::apply(Moment now, const Entry& entry, Effects& out) {
     ReplicaRows::Effect effect;
-    const auto done = rows_.apply(entry, effect);
+    const auto done = rows_.apply(entry, effect, shared_.options.fetches && entry.index > fetchedUpTo_);
+    if (done == ReplicaRows::Done::kCold) fetchUnapplied(now, out);
     if (done == ReplicaRows::Done::kRefused) rowsRefused(out);
     if (done != ReplicaRows::Done::kYes) return false;
     if (entry.kind == EntryKind::kMembers) shutOut_.insert(rows_.applied().shut_out.begin(), rows_.applied().shut_out.end());
@@ -316,9 +349,10 @@ bool Replica::apply(const Entry& entry, Effects& out) {
 
 void Replica::rowsTouched(Moment now, Effects& out) {
     touched_ = false;
-    if (!leading_) return;
-    appliedAt_ = now.monotonic;
-    lead(now, out);
+    if (leading_) {
+        appliedAt_ = now.monotonic;
+        lead(now, out);
+    }
     requests_.retryReads(now, out);
 }
 
@@ -403,14 +437,10 @@ void Replica::lookAtHost(Moment now, Effects& out) {
         else if (!replaced) (void)step(now, RowsTriedAgain{rows_.applied().index}, out);
         if (!group_) return;
     }
-    if (!unapplied_.empty() && !shared_.kv.full()) {
-        applyDue(now, out);
-        if (!group_) return;
-        roleOf(now, out);
-        (void)step(now, RowsApplied{rows_.applied().index}, out);
-        if (!group_) return;
-    }
-    const Member to = shared_.low || shared_.hosts.clockIsWrong() ? successor(*group_, shared_.hosts, now.monotonic) : Member{};
+    if (!unapplied_.empty() && !shared_.kv.full()) resumeApplying(now, out);
+    if (!group_) return;
+    const bool unfit = shared_.low || shared_.hosts.clockIsWrong() || fetches_.hang(now.monotonic);
+    const Member to = unfit ? successor(*group_, shared_.hosts, now.monotonic) : Member{};
     const bool may = to.store == 0;
     if (group_->leads() && !may) {
         if (now.monotonic.value < handedAt_.value + kHandOverAgainNs || group_->transferring()) return;
@@ -457,6 +487,11 @@ Error Replica::recover(Moment now, bool check, Effects& out) {
         for (const Member& m : *list)
             if (m != group_->self()) shutOut_.insert(m.store); // at once, not only when it is applied
     return {};
+}
+
+bool Replica::current() const {
+    if (!group_ || group_->needsRows() || rows_.applied().index == Index{}) return false;
+    return leading_ || (group_->role() == Group::Role::kFollower && group_->leader().store != 0 && !shared_.kv.full());
 }
 
 GroupStatus Replica::status(Moment now) const {
@@ -541,6 +576,30 @@ void Replica::stop(std::string why, Effects* out) {
 void Replica::rowsRefused(Effects& out) {
     stop("its rows cannot be written; check the disk", &out);
     out.rows_refused = true;
+}
+
+void Replica::freeIfLeft(Moment now, const Members& mapped, Index configuration, u64 after_ns, Effects& out) {
+    // A map that is older than our log may not know that we have joined.
+    const bool left = group_ && !group_->leads() && !alone() && !mapped.has(group_->self()) &&
+                      configuration >= std::max(group_->log().configIndex(), Index{1}) && !shared_.receiver.has(id_);
+    if (!left) return leftAt_.reset();
+    if (!leftAt_) leftAt_ = now.monotonic;
+    if (now.monotonic.value < leftAt_->value + after_ns) return;
+    leftAt_.reset();
+    bool any = false;
+    rows_.reader().scan(std::string(1, kFirstMachineRow), {}, [&](std::string_view, std::string_view) { return !(any = true); });
+    any = any || shared_.kv.failed();
+    shared_.kv.forgive();
+    if (!any) return;
+    const RowsReceiver::Written marked = shared_.receiver.discard(id_, rows_.applied());
+    if (marked == RowsReceiver::Written::kRefused) rowsRefused(out);
+    if (marked != RowsReceiver::Written::kYes) return;
+    log::info("frees the rows of a group that has left this server group={}", numberOf(id_));
+    out.freed.push_back(id_);
+    unapplied_.clear();
+    lostAt_ = {};
+    (void)step(now, RowsLost{}, out);
+    (void)step(now, Keep{0, true}, out);
 }
 
 // --- rows of a snapshot -----------------------------------------------------------------------------------------------

@@ -22,6 +22,7 @@
 #include <string>
 #include <vector>
 #include "raft/consensus/group.h"
+#include "raft/replica/fetches.h"
 #include "raft/replica/group_clock.h"
 #include "raft/replica/replica_rows.h"
 #include "raft/replica/requests.h"
@@ -52,6 +53,8 @@ public:
     void setTrouble(const std::string& what, std::string text); // Leader::trouble
     std::size_t voters() const;                                 // also of one that is down, as far as its log says
     GroupStatus status(Moment now) const;
+    // It has its rows, and it leads or hears a leader. So the rows are at most a moment old.
+    bool current() const;
 
     // --- start -------------------------------------------------------------------------------------------------
     void takeRecord(RecordKind kind, std::string_view payload);
@@ -72,6 +75,11 @@ public:
     // it.
     void lookAtHost(Moment now, Effects& out);
     void rowsTouched(Moment now, Effects& out); // Shared::touched
+    Fetches& fetches() { return fetches_; }
+    void fetched(Moment now, u64 number, Effects& out);
+    // The registry says that the group has these members since entry `configuration`. If we have not been one of them for
+    // `after_ns`, the rows are dropped. The log and the vote stay, so the group can come back like one whose rows were lost.
+    void freeIfLeft(Moment now, const Members& mapped, Index configuration, u64 after_ns, Effects& out);
 
     void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
         requests_.ask(now, token, from_server, std::move(request), std::move(also), out);
@@ -117,7 +125,9 @@ private:
     void noteKept();
     void touch();
     void applyDue(Moment now, Effects& out);
-    bool apply(const Entry& entry, Effects& out);
+    void resumeApplying(Moment now, Effects& out);
+    bool apply(Moment now, const Entry& entry, Effects& out);
+    void fetchUnapplied(Moment now, Effects& out);
     void roleOf(Moment now, Effects& out);
     void stopLeading(const Error& why, Effects* out);
     void lead(Moment now, Effects& out);
@@ -130,6 +140,7 @@ private:
     Shared& shared_;
     ReplicaRows rows_;
     Requests requests_;
+    Fetches fetches_;
     GroupClock clock_;
     std::unique_ptr<Group> group_;
     GroupPast past_;       // until it is open, and of one that has stopped
@@ -139,11 +150,14 @@ private:
 
     u64 durable_ = 0;                                        // of the group's writes
     std::vector<GroupEffects::Send> held_;                   // messages that wait for a write
-    std::deque<Entry> unapplied_;                            // committed; the rows take nothing for lack of room
+    std::deque<Entry> unapplied_;                            // committed; the rows lack room, or are being fetched
     LogLoad::OfGroup proposed_;                              // not applied yet
     std::vector<u64> formats_;                               // tokens of those who wait for format()
     std::size_t kept_ = 0;                                   // our part of Shared::kept
     bool active_ = false, touched_ = false, behind_ = false; // listed in Shared
+    u64 applyWaits_ = 0;                                     // for this fetch
+    Index fetchedUpTo_;                                      // entries up to here may wait for the disk
+    std::optional<Monotonic> leftAt_;                        // since then, the group has gone on without us
 
     bool leading_ = false; // in term `led_`
     Term led_;

@@ -26,22 +26,25 @@ void ReplicaRows::installed(const Applied& applied) {
     answers_.reset();
 }
 
-void ReplicaRows::applyCommand(store::Transaction& t, const Entry& entry, Outcome& outcome) {
+bool ReplicaRows::applyCommand(store::Transaction& t, const Entry& entry, bool cached_only, Outcome& outcome) {
     const bool remembered = entry.client.value != 0 && entry.request.value != 0;
     std::optional<ClientRow> row;
     if (remembered) { // checked before it was logged, and again here: the log may have it twice
         row = Clients::get(t, {entry.client});
         if (auto stored = RememberedAnswers::find(t, row, {entry.client, entry.request})) {
             if (!stored->pending) outcome.answer = Answer{stored->error, stored->body.value};
-            return;
+            return true;
         }
         if ((row && entry.request < row->lowest) || entry.age.value > entry.base.value + kRepeatFor) {
             outcome.answer = Answer{Error(Code::Expired, "it came too late"), {}};
-            return;
+            return true;
         }
     }
     const Command command{entry.client, entry.request, entry.server, entry.own, entry.payload.value};
+    cached_only = cached_only && !kv_.failed() && machine_->waitsForRows(command.body);
+    if (cached_only) kv_.beginCachedOnly();
     machine_->apply(t, {entry.wall, entry.age, true, level_}, command, outcome);
+    if (cached_only && kv_.endCachedOnly()) return false;
     auto bounded = [](Answer& a) { // what cannot be sent is not stored either
         if (a.body.size() > kMaxReplyBytes) a = Answer{Error(Code::TooLarge, "done, but the reply is too large to send"), {}};
     };
@@ -51,9 +54,10 @@ void ReplicaRows::applyCommand(store::Transaction& t, const Entry& entry, Outcom
     if (!remembered && !outcome.answer)
         outcome.answer = Answer{Error(Code::OutcomeUnknown, "its answer comes later, and only to a client id"), {}};
     if (remembered) answers_.remember(t, entry, outcome.answer ? &*outcome.answer : nullptr, row);
+    return true;
 }
 
-ReplicaRows::Done ReplicaRows::apply(const Entry& entry, Effect& effect) {
+ReplicaRows::Done ReplicaRows::apply(const Entry& entry, Effect& effect, bool cached_only) {
     store::Transaction t(reader_);
     const AppliedUpTo up_to{entry.index, entry.term, std::max(entry.wall, applied_.wall), entry.age};
     std::optional<Applied> other; // if more than up_to changes
@@ -74,7 +78,9 @@ ReplicaRows::Done ReplicaRows::apply(const Entry& entry, Effect& effect) {
                     applied.shut_out.push_back(store);
             break;
         }
-        case EntryKind::kCommand: applyCommand(t, entry, effect.outcome); break;
+        case EntryKind::kCommand:
+            if (!applyCommand(t, entry, cached_only, effect.outcome)) return Done::kCold;
+            break;
         case EntryKind::kFormat: {
             Format format;
             if (!wire::decode(entry.payload.value, format)) {

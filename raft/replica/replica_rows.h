@@ -32,6 +32,7 @@ public:
     enum class Done : u8 {
         kYes,
         kUnread,  // a row could not be read (Kv::failed): nothing was written
+        kCold,    // a row was not in the cache: nothing was written
         kNoRoom,  // the disk is full: the same entry may be tried again
         kRefused, // the disk refused the write for another reason
     };
@@ -39,14 +40,15 @@ public:
         Outcome outcome;
         Result<std::string> formatted = std::string(); // of an entry that makes the group
     };
-    // Entries are applied in their order, each once.
-    Done apply(const Entry& entry, Effect& effect);
+    // Entries are applied in their order, each once. `cached_only`: a command's machine does not wait for the disk.
+    Done apply(const Entry& entry, Effect& effect, bool cached_only = false);
 
     // A snapshot's rows have taken the place of ours.
     void installed(const Applied& applied);
 
 private:
-    void applyCommand(store::Transaction& t, const Entry& entry, Outcome& outcome);
+    // False: a row was not in the cache.
+    bool applyCommand(store::Transaction& t, const Entry& entry, bool cached_only, Outcome& outcome);
 
     store::Kv& kv_;
     const std::unique_ptr<StateMachine> machine_;

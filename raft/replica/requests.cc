@@ -8,9 +8,11 @@ namespace skua::raft {
 
 namespace {
 const Error kUnread(Code::Unavailable, kUnreadable);
+constexpr std::size_t kMostCold = 1024; // requests of a group that wait for the disk
 } // namespace
 
 Age Requests::toldAge(Moment now) const {
+    if (!replica_.leading()) return {};
     const Age age = replica_.timeOf(now).age;
     return age.value <= replica_.rows().applied().age.value + kMostUnloggedNs ? age : Age{};
 }
@@ -33,12 +35,54 @@ void Requests::answer(std::vector<u64> tokens, const Answer& answer, Age age, Ef
 }
 
 void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
+    ask(now, {token, from_server, std::move(request), std::move(also)}, out);
+}
+
+bool Requests::triesCache(const Asked& asked) const {
+    return shared_.options.fetches && !asked.fetched && replica_.rows().machine().waitsForRows(asked.request.body.value);
+}
+
+void Requests::fetch(Moment now, Asked asked, bool recent, Effects& out) {
+    PROBE("a request waits until its rows are in the cache");
+    if (cold_.size() >= kMostCold) return shared_.replies.give(asked.token, asked.also, {}, Code::Busy, {}, out);
+    shared_.reading += 1 + asked.also.size();
+    std::vector jobs{replica_.rows().machine().prefetch(replica_.timeOf(now), asked.command())};
+    cold_.emplace(replica_.fetches().begin(now.monotonic, std::move(jobs), recent, out), std::move(asked));
+}
+
+void Requests::fetched(Moment now, u64 number, Effects& out) {
+    auto node = cold_.extract(number);
+    if (node.empty()) return;
+    shared_.reading -= 1 + node.mapped().also.size();
+    node.mapped().fetched = true;
+    ask(now, std::move(node.mapped()), out);
+}
+
+void Requests::askRead(Moment now, Asked asked, bool anywhere, Effects& out) {
+    const ReplicaRows& rows = replica_.rows();
+    const bool cached_only = triesCache(asked);
+    const Command command = asked.command();
+    if (cached_only) shared_.kv.beginCachedOnly();
+    auto answer = rows.machine().query(rows.reader(), replica_.timeOf(now), command, shared_.reading >= kMaxParked);
+    if (cached_only && shared_.kv.endCachedOnly()) return fetch(now, std::move(asked), false, out);
+    const Monotonic until{now.monotonic.value + kParkNs};
+    Read question{asked.token, std::move(asked.also), command, std::move(asked.request.body.value), until, {}, anywhere};
+    finishRead(now, std::move(question), std::move(answer), anywhere, out);
+}
+
+void Requests::ask(Moment now, Asked asked, Effects& out) {
+    const u64 token = asked.token;
+    const bool from_server = asked.from_server;
+    net::GroupRequest& request = asked.request;
+    std::vector<u64>& also = asked.also;
     Replies& replies = shared_.replies;
     auto refuse = [&](const Error& why) { replies.give(token, also, {}, why, {}, out); };
     const Group* group = replica_.group();
     if (!replica_.trouble().empty()) return refuse(Error(Code::Unavailable, "the group does not work: " + replica_.trouble()));
     if (!group || group->members().voters.empty())
         return refuse(Error(Code::Unavailable, "the group is not here, or not formatted yet"));
+    if (replica_.rows().machine().anyMemberAnswers(request.body.value) && replica_.current())
+        return askRead(now, std::move(asked), true, out);
     const std::vector<Member>& voters = group->members().voters;
     if (!group->leads() && (voters.size() > 1 || voters[0] != group->self())) // a group of one may have gone to another server
         return refuse(Error::notLeader(voters.size() > 1 ? group->leader().server : voters[0].server));
@@ -55,7 +99,7 @@ void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& 
     if (!replica_.leading()) return refuse(kUnread);
     const Time time = replica_.timeOf(now);
     const Age told = toldAge(now);
-    Command command{request.client, request.request, from_server, false, body};
+    const Command command = asked.command();
     const Monotonic until{now.monotonic.value + kParkNs};
     if (body.empty()) { // only the age is asked for
         Read question{token, std::move(also), command, {}, until, replica_.group()->log().last()};
@@ -66,8 +110,7 @@ void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& 
         confirming_.emplace(token, std::move(question));
         return;
     }
-    if (kind == StateMachine::Class::kQuery)
-        return read(now, {token, std::move(also), command, std::move(request.body.value), until}, false, out);
+    if (kind == StateMachine::Class::kQuery) return askRead(now, std::move(asked), false, out);
     if (kind == StateMachine::Class::kVolatile) {
         Answer answer = replica_.tell(now, command, out);
         if (replica_.readFailed(now, out)) return refuse(kUnread);
@@ -112,7 +155,10 @@ void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& 
         const char* why = "the disks of the metadata servers are almost full; free space there, or remove files";
         return replies.give(token, told, Error(Code::NoSpace, why), {}, out);
     }
+    const bool cached_only = triesCache(asked);
+    if (cached_only) shared_.kv.beginCachedOnly();
     auto admitted = machine.admit(rows, time, command);
+    if (cached_only && shared_.kv.endCachedOnly()) return fetch(now, std::move(asked), true, out);
     if (replica_.readFailed(now, out)) return refuse(kUnread);
     if (!admitted) return replies.give(token, told, admitted.error(), {}, out);
     Entry entry;
@@ -131,7 +177,6 @@ void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& 
     else byIndex_[replica_.group()->log().last()] = token;
 }
 
-// Evaluated first, the lease is checked after; without a lease a majority says whether we still lead.
 void Requests::read(Moment now, Read question, bool confirmed, Effects& out) {
     question.command.body = question.body;
     const Age told = toldAge(now);
@@ -140,13 +185,20 @@ void Requests::read(Moment now, Read question, bool confirmed, Effects& out) {
         return give(question, told, told == Age{} ? early : Error(), {}, out);
     }
     const ReplicaRows& rows = replica_.rows();
+    auto answer = rows.machine().query(rows.reader(), replica_.timeOf(now), question.command, shared_.reading >= kMaxParked);
+    finishRead(now, std::move(question), std::move(answer), confirmed, out);
+}
+
+// Evaluated first, the lease is checked after; without a lease a majority says whether we still lead.
+void Requests::finishRead(Moment now, Read question, std::optional<Answer> answer, bool confirmed, Effects& out) {
+    const Age told = toldAge(now);
     const bool many = shared_.reading >= kMaxParked;
-    auto answer = rows.machine().query(rows.reader(), replica_.timeOf(now), question.command, many);
     // What could not be read is no answer: the client asks again, here or another member.
     if (replica_.readFailed(now, out)) return give(question, {}, kUnread, {}, out);
     if (!answer) {
         shared_.reading += question.askers();
-        waiting_.push_back(std::move(question));
+        const std::pair key(question.until, question.token);
+        waiting_.emplace(key, std::move(question));
         return;
     }
     if (confirmed || replica_.group()->mayRead(shared_.clockNow(now)))
@@ -193,30 +245,53 @@ void Requests::answerConfirmed(Moment now, Effects& out) {
 
 void Requests::retryReads(Moment now, Effects& out) {
     if (waiting_.empty()) return;
-    std::vector<Read> all = std::exchange(waiting_, {});
-    for (Read& question : all) {
-        question.command.body = question.body; // the string has moved
-        const bool last = now.monotonic >= question.until;
-        const ReplicaRows& rows = replica_.rows();
-        auto answer = rows.machine().query(rows.reader(), replica_.timeOf(now), question.command, last);
-        if (replica_.readFailed(now, out) || !replica_.leading()) {
-            shared_.reading -= question.askers();
-            give(question, {}, kUnread, {}, out);
-            continue;
+    if (retryFrom_) retryAgain_ = true;
+    else retryFrom_.emplace();
+    retrySome(now, out);
+}
+
+void Requests::retrySome(Moment now, Effects& out) {
+    for (std::size_t n = 0; retryFrom_ && n < kRetriedTogether; n++) {
+        const auto at = waiting_.lower_bound(*retryFrom_);
+        if (at != waiting_.end()) {
+            retryFrom_ = {at->first.first, at->first.second + 1};
+            n += at->second.also.size();
+            retry(now, at, out);
+        } else if (std::exchange(retryAgain_, false)) {
+            retryFrom_.emplace();
+        } else {
+            retryFrom_.reset();
         }
-        if (!answer && !last) {
-            waiting_.push_back(std::move(question));
-            continue;
-        }
-        shared_.reading -= question.askers();
-        if (!answer || !replica_.group()->mayRead(shared_.clockNow(now))) answer = Answer{Code::Busy, {}};
-        give(question, toldAge(now), answer->error, std::move(answer->body), out);
     }
 }
 
-// The rows have not changed since they were asked last: only reads whose time is up are looked at.
+// The read leaves `waiting_` first, because a failed read can end the leadership, and with it all that wait.
+void Requests::retry(Moment now, Waiting::iterator at, Effects& out) {
+    auto node = waiting_.extract(at);
+    Read& question = node.mapped();
+    question.command.body = question.body; // the string has moved
+    const bool last = now.monotonic >= question.until;
+    const ReplicaRows& rows = replica_.rows();
+    const auto able = [&] { return question.anywhere ? replica_.current() : replica_.leading(); };
+    std::optional<Answer> answer;
+    if (able()) answer = rows.machine().query(rows.reader(), replica_.timeOf(now), question.command, last);
+    if (replica_.readFailed(now, out)) {
+        answer = Answer{kUnread, {}};
+    } else if (!able()) {
+        answer = Answer{Error(Code::Unavailable, "this member of the group has no leader"), {}};
+    } else if (!answer && !last) {
+        waiting_.insert(std::move(node));
+        return;
+    } else if (!answer || !(question.anywhere || replica_.group()->mayRead(shared_.clockNow(now)))) {
+        answer = Answer{Code::Busy, {}};
+    }
+    shared_.reading -= question.askers();
+    give(question, toldAge(now), answer->error, std::move(answer->body), out);
+}
+
 void Requests::tick(Moment now, Effects& out) {
-    if (!waiting_.empty() && now.monotonic >= waiting_.front().until) retryReads(now, out);
+    while (!waiting_.empty() && now.monotonic >= waiting_.begin()->second.until) retry(now, waiting_.begin(), out);
+    retrySome(now, out);
 }
 
 void Requests::applied(const Entry& entry, const Outcome& outcome, Effects& out) {
@@ -242,12 +317,15 @@ void Requests::end(const Error& why, Effects* out) {
     const auto others = std::exchange(byIndex_, {});
     const auto waiting = std::exchange(waiting_, {});
     const auto confirming = std::exchange(confirming_, {});
-    for (const Read& question : waiting) shared_.reading -= question.askers();
+    const auto cold = std::exchange(cold_, {});
+    for (const auto& [_, asked] : cold) shared_.reading -= 1 + asked.also.size();
+    for (const auto& [_, question] : waiting) shared_.reading -= question.askers();
     for (const auto& [_, question] : confirming) shared_.reading -= question.askers();
     if (!out) return;
     for (const auto& [_, tokens] : commands) shared_.replies.lose(tokens, *out);
     for (const auto& [_, token] : others) shared_.replies.lose({token}, *out);
-    for (const Read& question : waiting) give(question, {}, why, {}, *out);
+    for (const auto& [_, asked] : cold) shared_.replies.give(asked.token, asked.also, {}, why, {}, *out);
+    for (const auto& [_, question] : waiting) give(question, {}, why, {}, *out);
     for (const auto& [_, question] : confirming) give(question, {}, why, {}, *out);
 }
 

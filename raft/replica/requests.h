@@ -4,10 +4,13 @@
 //      │ no                                                       majority has to confirm that we still lead
 //      └─ admit ─► the log ─► applied() ─► answer
 //
+// A request whose rows are not in the cache waits for a fetch (fetches.h), and is then asked again.
+//
 // Thread-safety: none; pure.
 #pragma once
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -23,7 +26,8 @@ class Replica;
 
 inline constexpr std::size_t kMaxParked = 65'536; // requests whose reads wait, of all groups
 inline constexpr std::size_t kMaxWaiting = 8; // requests that wait for one answer: a client that repeats waits with the last ones
-inline constexpr u64 kParkNs = 8 * kSecond;   // a read that waits is answered then: within an attempt (group_caller.h)
+inline constexpr std::size_t kRetriedTogether = 2048; // waiting reads in one turn; the others follow with the next ticks
+inline constexpr u64 kParkNs = 8 * kSecond;           // a read that waits is answered then: within an attempt (group_caller.h)
 // An idle group's age is logged when a client asks it anything, and every two minutes when only servers do (block services ask
 // for garbage all the time). A reported age is at most kMostUnloggedNs ahead of the logged one, so a crash takes back no more
 // than that. Clients repeat a request for five minutes, and answers live for ten.
@@ -35,6 +39,7 @@ public:
 
     // `also`: tokens of other requests that ask for the very same.
     void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out);
+    void fetched(Moment now, u64 number, Effects& out);
     // The entry is in the rows, with this outcome.
     void applied(const Entry& entry, const Outcome& outcome, Effects& out);
     // A majority has confirmed that we lead, or not (ReadIndex).
@@ -56,10 +61,27 @@ private:
         Command command;
         std::string body;
         Monotonic until;
-        Index index = {}; // not 0: we lead, and it may be answered when this entry is applied
+        Index index = {};      // not 0: we lead, and it may be answered when this entry is applied
+        bool anywhere = false; // StateMachine::anyMemberAnswers
         std::size_t askers() const { return 1 + also.size(); }
     };
+    struct Asked {
+        u64 token = 0;
+        bool from_server = false;
+        net::GroupRequest request;
+        std::vector<u64> also;
+        bool fetched = false;
+        Command command() const { return {request.client, request.request, from_server, false, request.body.value}; }
+    };
+    using Waiting = std::map<std::pair<Monotonic, u64>, Read>; // by `until` and token
+    void ask(Moment now, Asked asked, Effects& out);
+    void askRead(Moment now, Asked asked, bool anywhere, Effects& out);
+    bool triesCache(const Asked& asked) const;
+    void fetch(Moment now, Asked asked, bool recent, Effects& out);
     void read(Moment now, Read question, bool confirmed, Effects& out);
+    void finishRead(Moment now, Read question, std::optional<Answer> answer, bool confirmed, Effects& out);
+    void retry(Moment now, Waiting::iterator at, Effects& out);
+    void retrySome(Moment now, Effects& out);
     void give(const Read& question, Age age, const Error& error, std::string body, Effects& out);
     void wait(const Key& key, u64 token, Age age, Effects& out);
     void answer(std::vector<u64> tokens, const Answer& answer, Age age, Effects& out);
@@ -67,10 +89,13 @@ private:
 
     Replica& replica_;
     Shared& shared_;
-    std::map<Index, u64> byIndex_;              // commands without a client id: who wants the answer
-    std::map<Key, std::vector<u64>> byRequest_; // in the log, or pending
-    std::vector<Read> waiting_;                 // the machine has no answer yet; the oldest first
-    std::map<u64, Read> confirming_;            // without a lease; by token
+    std::map<Index, u64> byIndex_;               // commands without a client id: who wants the answer
+    std::map<Key, std::vector<u64>> byRequest_;  // in the log, or pending
+    Waiting waiting_;                            // the machine has no answer yet
+    std::optional<Waiting::key_type> retryFrom_; // these have not been asked since the rows changed
+    bool retryAgain_ = false;                    // the rows have changed once more
+    std::map<u64, Asked> cold_;                  // by the number of their fetch
+    std::map<u64, Read> confirming_;             // without a lease; by token
 };
 
 } // namespace skua::raft

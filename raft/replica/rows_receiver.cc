@@ -12,14 +12,19 @@ bool RowsReceiver::flushing(GroupId group) const {
     return at != installing_.end() && at->second.flush != 0;
 }
 
+RowsReceiver::Written RowsReceiver::discard(GroupId group, const Applied& now_applied, u64 number) {
+    store::Batch mark;
+    const std::string prefix = prefixOf(group);
+    mark.put(prefix + kInstallingKey, wire::encode(Installing{number}));
+    if (now_applied.index.value != 0) mark.put(prefix + kAppliedKey, wire::encode(now_applied));
+    if (kv_.replace(prefix, wire::afterPrefix(prefix), mark)) return Written::kYes;
+    return kv_.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
+}
+
 RowsReceiver::Written RowsReceiver::begin(Moment now, const SnapshotMessage& m, const Applied& now_applied, Applied offered,
                                           Frames& frames) {
     PROBE("a snapshot is installed");
-    store::Batch mark;
-    const std::string prefix = prefixOf(m.group);
-    mark.put(prefix + kInstallingKey, wire::encode(Installing{m.number}));
-    if (now_applied.index.value != 0) mark.put(prefix + kAppliedKey, wire::encode(now_applied));
-    if (!kv_.replace(prefix, wire::afterPrefix(prefix), mark)) return kv_.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
+    if (const Written marked = discard(m.group, now_applied, m.number); marked != Written::kYes) return marked;
     Installation in;
     in.from = m.from;
     in.number = m.number;

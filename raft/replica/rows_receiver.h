@@ -30,6 +30,8 @@ public:
         kNoRoom,  // the disk is full: it is asked for again later
         kRefused, // the disk refused it for another reason
     };
+    // Puts the mark in the place of the group's rows.
+    Written discard(GroupId group, const Applied& now_applied, u64 number = 0);
     // Takes the offer in `message`; `now_applied`: what the rows here have, `offered`: what the offered ones have.
     Written begin(Moment now, const SnapshotMessage& message, const Applied& now_applied, Applied offered, Frames& frames);
     // `flush`: set with the last part: the rows have to be flushed, then flushed() wants that number.

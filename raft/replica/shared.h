@@ -32,6 +32,7 @@ struct ServerOptions {
     std::size_t keep_total_bytes = kKeepTotalBytes;
     std::size_t part_bytes = kPartBytes; // of a snapshot
     AdmissionLimits admission = {};
+    bool fetches = false; // the owner carries out Effects::fetches; otherwise a read waits for the disk
     // A lease is checked after a read was evaluated; none: at the turn's own time.
     std::function<Monotonic()> clock;
 };

@@ -45,6 +45,12 @@ public:
     bool background(std::string_view body) const override;
     void sawOlderClient(u32 protocol) override { machine_->sawOlderClient(protocol); }
     bool routine(std::string_view body) const override { return machine_->routine(body); }
+    bool anyMemberAnswers(std::string_view body) const override { return !ours(body) && machine_->anyMemberAnswers(body); }
+    bool waitsForRows(std::string_view body) const override { return !ours(body) && machine_->waitsForRows(body); }
+    Prefetch prefetch(Time now, const Command& c) const override { return machine_->prefetch(now, c); }
+    void summarize(const store::Reader& r, GroupSummary& summary) const override {
+        if (!restoring_) machine_->summarize(r, summary);
+    }
     bool hasNews() override { return machine_->hasNews(); }
     Result<> admit(const store::Reader&, Time, const Command&) override;
     void apply(store::Transaction&, Time, const Command&, Outcome&) override;

@@ -16,7 +16,7 @@ namespace {
 
 constexpr char kWithin = '+';               // a cursor that is a Place
 constexpr std::size_t kRowsAtOnce = 64;     // in memory
-constexpr std::size_t kBytesOfARow = 4'096; // a longer one counts as several
+constexpr std::size_t kBytesOfARow = 1'024; // a longer one counts as several
 
 struct CountOn {
     BlockServiceId service;

@@ -53,7 +53,7 @@ void setOver(Context& ctx, Dir& dir, const EntryKey& key, const std::optional<En
 }
 
 Result<> checkTarget(const Context& ctx, InodeId target) {
-    if (!target.wellFormed() || target.shard().value >= ctx.config.shards)
+    if (!target.wellFormed() || !isShard(ctx, target.shard()))
         return Error(Code::Invalid, "an entry's target is no inode of this cluster");
     return Ok{};
 }

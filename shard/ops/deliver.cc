@@ -8,8 +8,7 @@ namespace skua::shard {
 
 template <>
 Result<Done> apply<Deliver>(Context& ctx, const Deliver& op) {
-    if (op.from.value >= ctx.config.shards || op.from == ctx.config.shard)
-        return Error(Code::Invalid, "from a shard that is none");
+    if (!isShard(ctx, op.from) || op.from == ctx.config.shard) return Error(Code::Invalid, "from a shard that is none");
     InboxHead head = InboxHeads::get(ctx.rows, {op.from}).value_or(InboxHead{});
     const u64 number = op.number & ~kNothingBefore;
     if (number <= head.last) {

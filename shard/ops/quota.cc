@@ -25,7 +25,7 @@ template <>
 Result<Done> apply(Context& ctx, const JoinQuota& op) {
     constexpr std::size_t kMostJoining = 4096;
     if (op.inodes.size() > kMostJoining) return Error(Code::Invalid, "at most 4096 files can join a quota at once");
-    TRY_OK(checkQuotaRoot(op.root, ctx.config.shards));
+    TRY_OK(checkQuotaRoot(op.root, shardCount(ctx.rows, ctx.config)));
     for (const InodeId inode : op.inodes) {
         auto row = Inodes::get(ctx.rows, {inode});
         if (!row || row->directory || row->quota == op.root) continue;

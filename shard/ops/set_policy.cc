@@ -10,8 +10,8 @@ template <>
 Result<Done> apply<SetPolicy>(Context& ctx, const SetPolicy& op) {
     TRY_OK(checkPolicy(op.resolved));
     if (op.own) TRY_OK(checkPolicy(*op.own));
-    TRY_OK(checkQuotaRoot(op.resolved.quota_root, ctx.config.shards));
-    if (op.own) TRY_OK(checkQuotaRoot(op.own->quota_root, ctx.config.shards));
+    TRY_OK(checkQuotaRoot(op.resolved.quota_root, shardCount(ctx.rows, ctx.config)));
+    if (op.own) TRY_OK(checkQuotaRoot(op.own->quota_root, shardCount(ctx.rows, ctx.config)));
     TRY(auto dir, entries::open(ctx, op.dir));
     if (op.own) dir.row.directory->own = *op.own;
     // Whatever the caller left open comes from the cluster's own policy: a resolved one is complete.

@@ -1,10 +1,23 @@
-// TakeGarbage: blocks that a service may erase. Asked again until it says DoneGarbage.
+// FindGarbage, TakeGarbage: blocks that a service may erase. Asked again until it says DoneGarbage.
 #include <algorithm>
 #include "raft/replica/backup.h"
 #include "shard/content/contents.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {
+
+template <>
+Result<FindGarbage::Reply> read(const Reading& r, const FindGarbage& op) {
+    if (op.disks.size() > 4'096) return Error(Code::TooLarge, "at most 4096 disks can be asked about at once");
+    FindGarbage::Reply reply;
+    if (raft::Restored::has(r.rows, {})) return reply;
+    for (const BlockServiceId disk : op.disks)
+        Garbage::scan(r.rows, ServicePrefix{disk}, [&](const GarbageKey&, const Nothing&) {
+            reply.disks.push_back(disk);
+            return false;
+        });
+    return reply;
+}
 
 template <>
 Result<TakeGarbage::Reply> read(const Reading& r, const TakeGarbage& op) {

@@ -15,21 +15,31 @@ struct Candidates {
 // `most_rows`, shared by the services; complete up to `more_after`.
 Candidates contentsOn(const store::Reader& rows, const std::set<BlockServiceId>& services, ContentId from, std::size_t most_rows);
 
-// The services that a table's keys begin with, found by one step each, however many rows there are.
+// The first service from number `from` on that one of the table's keys begins with.
 template <class Table>
-std::vector<BlockServiceId> servicesIn(const store::Reader& rows) {
+std::optional<BlockServiceId> nextServiceIn(const store::Reader& rows, u64 from) {
+    std::optional<BlockServiceId> found;
+    if (from > ~u32{0}) return found;
+    const auto first = [&](const typename Table::Key& key, const typename Table::Row&) {
+        found = key.service;
+        return false;
+    };
+    Table::scan(rows, typename Table::All{}, first, typename Table::Key{{static_cast<u32>(from)}, {}});
+    return found;
+}
+
+// The services that the table's keys begin with, among 0 and those that are not Standing::kThere. It takes one step for each run
+// of such disks, however many other disks and rows there are.
+template <class Table>
+std::vector<BlockServiceId> awayServicesIn(const store::Reader& rows, const Disks& disks) {
     std::vector<BlockServiceId> found;
-    for (bool more = true; more;) {
-        const BlockServiceId next{found.empty() ? 0 : found.back().value + 1};
-        more = false;
-        Table::scan(
-            rows, typename Table::All{},
-            [&](const typename Table::Key& key, const typename Table::Row&) {
-                found.push_back(key.service);
-                more = key.service.value != ~0u;
-                return false;
-            },
-            typename Table::Key{next, {}});
+    for (std::optional<BlockServiceId> away = BlockServiceId{}; away;) {
+        const auto next = nextServiceIn<Table>(rows, away->value);
+        if (!next) break;
+        away = disks.nextAway(*next);
+        if (away != next) continue;
+        found.push_back(*next);
+        away = next->value == ~u32{0} ? std::nullopt : disks.nextAway({next->value + 1});
     }
     return found;
 }

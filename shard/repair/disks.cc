@@ -27,6 +27,17 @@ void Disks::install(const registry::ClusterMap& map) {
     if (changes_ == 0 || now != disks_) changes_++;
     disks_ = std::move(now);
     policy_ = map.policy;
+    std::vector<u32> there;
+    for (const registry::DiskRow& row : map.disks)
+        if (standing(row.id) == Standing::kThere) there.push_back(row.id.value);
+    std::ranges::sort(there);
+    away_.clear();
+    u32 first = 0;
+    for (const u32 id : there) {
+        if (first < id) away_[id - 1] = first;
+        first = id + 1;
+    }
+    if (first <= last_.value) away_[last_.value] = first;
 }
 
 void Disks::findRoom(const std::vector<registry::DiskHint>& hints) {
@@ -84,6 +95,12 @@ Standing Disks::standing(BlockServiceId disk) const {
         case registry::DiskState::kRemoved: return Standing::kLost;
         default: return Standing::kThere;
     }
+}
+
+std::optional<BlockServiceId> Disks::nextAway(BlockServiceId disk) const {
+    const auto run = away_.lower_bound(disk.value);
+    if (run == away_.end()) return std::nullopt;
+    return BlockServiceId{std::max(disk.value, run->second)};
 }
 
 const std::string* Disks::classOf(BlockServiceId disk) const {

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <optional>
 #include <span>
 #include <string>
 #include <unordered_map>
@@ -37,6 +38,9 @@ public:
         return known == disks_.end() || known->second.incarnation < told ? told : known->second.incarnation;
     }
     Standing standing(BlockServiceId disk) const;
+    // The first of these from `disk` on: 0, and the disks that are not Standing::kThere.
+    std::optional<BlockServiceId> nextAway(BlockServiceId disk) const;
+    std::size_t awayRuns() const { return away_.size(); }
     registry::DiskState state(BlockServiceId disk) const; // removed, if the map does not name it
     bool takesBlocks(BlockServiceId disk) const { return state(disk) == registry::DiskState::kUp; }
     // Failure domains are numbered anew with each map. 0: the disk is not known.
@@ -70,6 +74,7 @@ private:
         friend bool operator==(const Disk&, const Disk&) = default;
     };
     std::unordered_map<u32, Disk> disks_; // never iterated
+    std::map<u32, u32> away_{{0, 0}};     // runs of nextAway(): the last id, and the first
     std::vector<BlockServiceId> takers_;
     std::map<std::string, std::vector<BlockServiceId>> withRoom_; // by class
     BlockServiceId last_;                                         // the highest that a map had

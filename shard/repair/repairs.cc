@@ -17,8 +17,9 @@ constexpr std::size_t kMorePerLook = 128;
 constexpr u64 kOnTimeNs = 80 * kMillisecond; // between looks; the host calls every 50 ms if it has time
 constexpr u64 kLookGapNs = 40 * kMillisecond;
 constexpr u64 kRestNs = 2 * kSecond, kLongestRestNs = kMinute; // between surveys; ten times as long as one took
-constexpr std::size_t kFewQueued = 1'000;                      // then the next survey begins, if more is to be done
-constexpr std::size_t kTried = 128;                            // spans of a kind that are offered to a disk at once
+constexpr u64 kRestPerRunNs = 30 * kMillisecond; // an old cluster has thousands of removed disks, and a survey looks for each
+constexpr std::size_t kFewQueued = 1'000;        // then the next survey begins, if more is to be done
+constexpr std::size_t kTried = 128;              // spans of a kind that are offered to a disk at once
 constexpr double kMemorySeconds = 15;
 constexpr u64 kRetireNs = 10 * kMinute; // after a registry was recovered, disks may be missing in its map for a moment
 
@@ -100,8 +101,7 @@ void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now
     }
     changes_ = disks.changes();
     services_.clear();
-    for (const BlockServiceId service : servicesIn<OnServices>(rows))
-        if (service.value == 0 || disks.standing(service) != Standing::kThere) services_.insert(service);
+    for (const BlockServiceId service : awayServicesIn<OnServices>(rows, disks)) services_.insert(service);
     surveying_ = true;
     began_ = now;
     content_ = {};
@@ -120,6 +120,7 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
     if (surveying_ && changed && now.value >= began_.value + kLongestRestNs) surveying_ = false;
     if (!surveying_) {
         const bool idle = queue_.size() < kFewQueued && known_.spans > queue_.size() + underWay_.size();
+        if (queue_.size() < kFewQueued) next_ = std::min(next_, Age{ended_.value + kLongestRestNs});
         if (now < next_ && !changed && !(idle && now.value >= ended_.value + kRestNs)) return;
         beginSurvey(rows, disks, now);
     }
@@ -151,7 +152,9 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
     known_ = found_;
     complete_ = changes_ == disks.changes();
     ended_ = now;
-    next_ = {now.value + std::clamp(10 * (now.value - began_.value), kRestNs, kLongestRestNs)};
+    const u64 rest = std::max(10 * (now.value - began_.value), disks.awayRuns() * kRestPerRunNs);
+    // While much is queued, another survey would mostly find the same spans again.
+    next_ = {now.value + std::clamp(rest, kRestNs, queue_.size() < kFewQueued ? kLongestRestNs : kHour)};
 }
 
 // Queues the span if somebody can help it.
@@ -285,7 +288,7 @@ std::vector<BlockServiceId> Repairs::toRetire(const store::Reader& rows, const D
     if (disks.changes() == 0 || now.value < removedAt_.value + kRetireNs) return retired;
     removedAt_ = now;
     std::set<BlockServiceId> removed;
-    for (const BlockServiceId service : servicesIn<Garbage>(rows)) {
+    for (const BlockServiceId service : awayServicesIn<Garbage>(rows, disks)) {
         if (disks.standing(service) != Standing::kLost || disks.state(service) != registry::DiskState::kRemoved) continue;
         removed.insert(service);
         if (removed_.contains(service)) retired.push_back(service);
@@ -302,6 +305,11 @@ double Repairs::Rate::of(Age now) const {
 void Repairs::Rate::add(Age now, double amount) {
     a_second = of(now) + amount / kMemorySeconds;
     at = now;
+}
+
+// A repair that is under way counts, because only take() notices that it is late.
+bool Repairs::hasWork() const {
+    return !queue_.empty() || std::ranges::any_of(underWay_, [](const auto& one) { return one.second.from.value == 0; });
 }
 
 void Repairs::fill(GetRepairs::Reply& reply, Age now) const {

@@ -5,9 +5,9 @@
 //   of lost and drained disks               ▲                                              │
 //                                           └────────── not done within kTaskNs ───────────┘
 //
-// Block services ask for work, as they ask for garbage. So who gets a block is alive and has room, each service sets its own
-// pace, and the leader neither sends requests nor watches them. A repair that is given out twice does no harm: ReplaceBlock
-// names the block that it replaces, and only the first one finds it there, whoever that is.
+// Block services ask for work when the registry says that there is some (registry/summaries.h). So who gets a block is alive and
+// has room, each service sets its own pace, and the leader neither sends requests nor watches them. A repair that is given out
+// twice does no harm: ReplaceBlock names the block that it replaces, and only the first one finds it there, whoever that is.
 #pragma once
 
 #include <algorithm>
@@ -56,6 +56,7 @@ public:
     Result<> admit(const SpanRecord& span, const Disks& disks, const ReplaceBlock& op) const;
     void replaced(const store::Reader& rows, const Disks& disks, const ReplaceBlock& op, Age now);
     void fill(GetRepairs::Reply& reply, Age now) const;
+    bool hasWork() const; // block servers should call take()
     bool surveying() const { return surveying_; }
     // Disks that were removed some time ago and never take their garbage: for RetireService.
     std::vector<BlockServiceId> toRetire(const store::Reader& rows, const Disks& disks, Age now);

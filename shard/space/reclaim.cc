@@ -64,7 +64,7 @@ std::vector<ExpiryKey> nextKeys(const store::Reader& rows, std::optional<ExpiryK
 // Such a disk may still come back, with its space.
 bool refersToDeadDisk(const store::Reader& rows, const Disks& disks) {
     const auto dead = [&](BlockServiceId disk) { return disks.state(disk) == registry::DiskState::kDead; };
-    return std::ranges::any_of(servicesIn<OnServices>(rows), dead);
+    return std::ranges::any_of(awayServicesIn<OnServices>(rows, disks), dead);
 }
 
 // Whether full disks will end the retention of a past version within a minute. It looks at a bounded number of them.

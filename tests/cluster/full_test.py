@@ -93,6 +93,12 @@ def full_disks_are_told_within_seconds_and_work_again_when_there_is_room():
 @promise
 def whether_there_is_room_is_for_the_folders_own_policy_to_say():
     with Cluster(disks=6, shards=2, options=SMALL) as c:
+        for name in [d["server"] for d in c.status()["disks"]][:2]:     # a class of their own, so that rebalancing leaves them full
+            c.kill(name)
+            with open(f"{c.dir}/run/{name}.cmd", "a", encoding="utf-8") as f:
+                f.write("--class\nother\n")
+            c.start(name)
+        wait_for(lambda: (s := c.status())["healthy"] and sum(d["class"] == "other" for d in s["disks"]) == 2, 60, "the class")
         m = c.mount()
         os.mkdir(f"{m}/two")
         c.skua("policy", "set", "/two", "scheme=1+1")

@@ -23,7 +23,7 @@ def opens_completely(name):
         wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
         c.cluster("down")
         with open(f"{c.dir}/shard-0/FORMAT", encoding="utf-8") as f:
-            assert "format = 7" in f.read()
+            assert "format = 8" in f.read()
         c.up()
         assert manifest(c.mount()) == stored, "of the newest format"
         if time.time() < RETAINED_UNTIL:
@@ -68,6 +68,11 @@ def a_cluster_of_format_6_opens_completely():
 @promise
 def a_cluster_of_format_7_opens_completely():
     opens_completely("format-7")
+
+
+@promise
+def a_cluster_of_format_8_opens_completely():
+    opens_completely("format-8")
 
 
 if __name__ == "__main__":

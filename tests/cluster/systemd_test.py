@@ -109,6 +109,14 @@ def a_shutdown_commits_what_mounts_have_before_it_stops_the_servers():
 
 
 @promise
+def a_further_shard_server_runs_as_a_service_of_its_own():
+    machine = with_cluster()
+    machine.sh("""echo 'SHARD_OPTIONS=--name shard-b --dir /var/lib/skua/shard-b --listen 127.0.0.1:4715 --cache-mib 64' > /etc/skua/shard-b.env
+                  systemctl enable --now skua-shard@b""")
+    wait_for(lambda: "shard-b" in machine.sh("skua admin servers"), 30, "the further server")
+
+
+@promise
 def servers_start_at_boot_and_again_after_a_crash():
     machine = with_cluster()
     for service in ("skua-shard", "skua-blocks"):

@@ -72,6 +72,8 @@ std::unique_ptr<raft::Server> Host::makeServer() {
     options.keep_total_bytes = cluster.keep_total_bytes;
     if (options.seed % 3 == 0) options.backlog_file = raft::BacklogInMemory::maker(options.seed % 200'000, options.seed % 61);
     options.part_bytes = cluster.part_bytes;
+    options.fetches = world_.seed() % 3 != 0;
+    machine_.kv.cold = [random = Random(options.seed)](std::string_view) mutable { return random.oneIn(20); };
     // Little is asked at once here: in some seeds it is too much all the same, in others more than one turn takes.
     if (world_.seed() % 4 == 1) options.admission.window = 1;
     if (world_.seed() % 4 == 2) options.admission.turn_requests = 2;
@@ -251,6 +253,14 @@ void Host::carryOut() {
             at->second(r.reply.error());
         }
         answers_.erase(at);
+    }
+    for (const raft::Effects::Fetch& fetch : due.fetches) {
+        const u64 takes = world_.chance(world_.faults.slow_disk) ? 3 * kSecond : 300 * kMicrosecond;
+        later(world_.now() + world_.random.below(takes), [fetch](Host& host) {
+            fetch.job(*host.rows_);
+            host.server_->fetched(host.now(), fetch.group, fetch.number, host.effects_);
+            host.soon();
+        });
     }
     for (auto& c : due.calls) tasks_.spawn(call(c.group, c.to, std::move(c.body), c.token));
     for (auto& t : due.tells) tasks_.spawn(tell(t.group, std::move(t.address), std::move(t.body), t.token));
@@ -481,6 +491,7 @@ Task<> Host::presence() {
         for (const auto& [group, _] : server_->appliedIndexes())
             if (server_->leads(group)) beat.leads.push_back(group);
         beat.groups = otherThanMapped();
+        beat.summaries = server_->summaries();
         auto heard = co_await caller_.query(kRegistryGroup, beat);
         if (dead_) break;
         if (heard) server_->setReadyLevel(machine_.cluster.readyLevel());

@@ -46,6 +46,10 @@ public:
     Class classify(std::string_view body) const override { return machine_->classify(body); }
     bool background(std::string_view body) const override { return machine_->background(body); }
     bool clientsMayAsk(std::string_view body) const override { return machine_->clientsMayAsk(body); }
+    bool anyMemberAnswers(std::string_view body) const override { return machine_->anyMemberAnswers(body); }
+    bool waitsForRows(std::string_view body) const override { return machine_->waitsForRows(body); }
+    Prefetch prefetch(raft::Time t, const raft::Command& c) const override { return machine_->prefetch(known(t), c); }
+    void summarize(const store::Reader& r, raft::GroupSummary& summary) const override { machine_->summarize(r, summary); }
     // frees() stays as it is: full disks are not simulated for clients, and the checker knows no refusal for want of room.
     void recovered(store::Transaction& t) override { machine_->recovered(t); }
     void raiseNumbers(store::Transaction& t) override { machine_->raiseNumbers(t); }
@@ -54,6 +58,7 @@ public:
     }
     void apply(store::Transaction& rows, raft::Time now, const raft::Command& c, raft::Outcome& out) override {
         const auto before_it = raft::AppliedRow::get(rows, {});
+        if (rows.failed()) return;
         if (!before_it) world_.fail(fmt::format("group {} applies an entry to rows of no group", group_.value));
         const u64 index = before_it->index.value + 1;
         auto [at, _] = witness_.entries.emplace(std::pair(group_.value, index), hashOf(c.body));

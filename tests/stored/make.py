@@ -16,6 +16,10 @@ TO = f"{STORED}/format-{LEVEL}"
 with open_stored(f"format-{LEVEL - 1}") as c:
     wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
     c.wait_for_level()
+    c.skua("admin", "add-shards", 1)
+    for n in range(c.status()["shards"]["count"]):      # one on each shard
+        c.skua("mkdir", f"/level-{LEVEL}-{n}")
+        c.skua("put", f"/level-{LEVEL}-{n}/f", input=b"added" * 20_000)
     c.skua("mkdir", f"/level-{LEVEL}")
     c.skua("policy", "set", f"/level-{LEVEL}", "inline=64K")
     folder = f"{c.mount('-o', 'durable=fsync')}/level-{LEVEL}"

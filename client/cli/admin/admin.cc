@@ -141,6 +141,7 @@ void addAdmin(Commands& all) {
     addAdminRecover(all);
     addAdminRestore(all);
     addAdminScrub(all);
+    addAdminShards(all);
     addAdminUpgrade(all);
 }
 

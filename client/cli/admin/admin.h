@@ -27,6 +27,7 @@ void addAdminRebuild(Commands& all);
 void addAdminRecover(Commands& all);
 void addAdminRestore(Commands& all);
 void addAdminScrub(Commands& all);
+void addAdminShards(Commands& all);
 void addAdminUpgrade(Commands& all);
 
 } // namespace skua::cli

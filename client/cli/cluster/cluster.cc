@@ -204,7 +204,7 @@ void addCluster(Commands& all) {
         *given = &f;
         f.option("--dir", o->dir, "Folder of the cluster (default: SKUA_DIR, or ~/.local/share/skua/default)");
         f.option("--disks", o->disks, "Number of disks; each has its own process and failure domain");
-        f.option("--shards", o->shards, "Number of metadata shards; cannot be changed later");
+        f.option("--shards", o->shards, "Number of metadata shards; `skua admin add-shards` adds more later");
         f.option("--replicas", o->replicas, "Number of copies of the metadata, 1 to 7; cannot be changed later");
         f.repeated("--set", o->set,
                    "NAME=VALUE: capacity=20G (of each disk), retention=1h (of past versions), dead_after=30s, "

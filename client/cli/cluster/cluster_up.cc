@@ -143,7 +143,7 @@ int clusterUp(UpOptions o) {
     if (o.disks_given && has_disks && o.disks != has_disks)
         saySlowly(fmt::format("this cluster has {} disks; --disks is only for a new cluster", has_disks));
     if (o.shards_given && has_shards && o.shards != has_shards)
-        saySlowly(fmt::format("this cluster has {} shards; --shards is only for a new cluster", has_shards));
+        saySlowly(fmt::format("this cluster was made with {} shards; --shards is only for a new cluster", has_shards));
     if (o.replicas_given && o.replicas != has_replicas)
         saySlowly(fmt::format("this cluster has --replicas {}; the option is only for a new cluster", has_replicas));
     o.replicas = has_replicas;

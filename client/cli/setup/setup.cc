@@ -296,7 +296,7 @@ void addSetup(Commands& all) {
              "New cluster: addresses of the machines that keep its metadata, this one first; three, or five");
     f.option("--machines", o->wish.machines,
              "New cluster: how many machines will have disks; files are spread accordingly; 0: as many as --metadata");
-    f.option("--shards", o->wish.shards, "New cluster: number of metadata shards, fixed from then on; 0: 16");
+    f.option("--shards", o->wish.shards, "New cluster: number of metadata shards to begin with; 0: 16");
     f.option("--port", o->wish.port, "New cluster: first of the four ports that servers use on each machine; 0: 4711");
     f.option("--domain", o->wish.domain, "What this machine's disks fail together with, as rack1 (default: the machine)");
     f.option("--name", o->wish.name, "Ending of the servers' names (default: the host name)");

@@ -308,6 +308,7 @@ std::string statusText(const StatusReport& report, bool details) {
     std::string text = headline(report) + problems.cause();
     if (!report.why_no_space.empty()) text += "the space in use is unknown: " + report.why_no_space + "\n";
     if (!report.upgrade.empty()) text += report.upgrade + "\n";
+    if (!report.shards.empty()) text += report.shards + "\n";
     text += report.missed_blocks;
     if (!report.unwritable.empty()) text += report.unwritable + "\n";
     text += problems.servers() + problems.disks() + problems.groups();

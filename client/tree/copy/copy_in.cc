@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 #include "client/tree/copy/copier.h"
+#include "core/base/config.h"
 #include "core/base/random.h"
 
 namespace skua::client {

@@ -17,6 +17,22 @@ TEST(Balance, ADiskTakesBlocksOnlyOfClearlyFullerOnes) {
     EXPECT_EQ(wanted.from[1].service, BlockServiceId{3});
 }
 
+TEST(Balance, LargeDisksAreKeptWithinFourPoints) {
+    constexpr u64 kLarge = 20'000'000'000'000;
+    EXPECT_TRUE(wantedBy(fill(1, 47, kLarge), {fill(2, 50, kLarge)}, false).from.empty());
+    EXPECT_EQ(wantedBy(fill(1, 45, kLarge), {fill(2, 50, kLarge)}, false).from.size(), 1);
+}
+
+TEST(Balance, ADiskIsComparedWithAsManyOthersInAnyLargeCluster) {
+    for (const u32 disks : {90u, 900u}) {
+        std::vector<Fill> all = {{{1000}, 1, 1000, "ssd"}};
+        for (u32 i = 0; i < disks; i++) all.push_back({{i + 1}, i * 7 % disks * (900 / disks), 1000});
+        const std::vector<Fill> fullest = fullestOf(all);
+        EXPECT_EQ(fullest.size(), 17);
+        EXPECT_EQ(wantedBy(all[1], fullest, false).from, wantedBy(all[1], all, false).from);
+    }
+}
+
 TEST(Balance, OnlyDisksOfOneClassAreCompared) {
     Fill flash = fill(2, 90);
     flash.disk_class = "ssd";

@@ -51,6 +51,9 @@ public:
     }
 
     bool away = false, forget = false;
+    u16 shards = 1;
+    std::optional<registry::Work> work;
+    u64 shard_requests = 0;
     u32 registrations = 0, disk_registrations = 0, beats = 0;
     std::size_t beating = 0; // disks in the last one
     u64 refused = 0;         // the uuid of a disk
@@ -108,15 +111,23 @@ private:
             }
             if (!op.disks.empty()) hint = op.disks[0];
             beating = op.disks.size();
-            return wire::encode(registry::Heartbeat::Reply{{1, version}});
+            return wire::encode(registry::Heartbeat::Reply{{1, version}, work});
+        } else if constexpr (std::is_same_v<R, registry::GetChanges>) {
+            registry::GetMap::Reply whole;
+            CHECK(wire::decode(registryAnswers(registry::GetMap{}, error), whole));
+            registry::GetChanges::Reply reply;
+            reply.map = whole.map;
+            reply.all_disks = true;
+            reply.disks = whole.disks;
+            return wire::encode(reply);
         } else if constexpr (std::is_same_v<R, registry::GetMap>) {
             registry::GetMap::Reply reply;
             registry::ClusterMap map;
             map.version = {1, version};
-            map.shards = 1;
+            map.shards = shards;
             map.local = true;
             map.servers.push_back({ServerId{1}, "shard-0", registry::ServerRole::kShard, {"s:1"}, "a", {}, 0, {}});
-            map.groups.push_back({groupOf(ShardId{0}), {{ServerId{1}, 0}}, {}, true, 0, {}});
+            for (u16 s = 0; s < shards; s++) map.groups.push_back({groupOf(ShardId{s}), {{ServerId{1}, 0}}, {}, true, 0, {}});
             map.disks.push_back({kDisk, ServerId{9}, "", 160u << 20, state, incarnation});
             map.servers.push_back({ServerId{60}, "blocks-1", registry::ServerRole::kBlocks, {"x:1"}, "b", {}, 0, {}});
             map.disks.push_back({BlockServiceId{50}, ServerId{60}, "", 160u << 20, {}, {}});
@@ -129,7 +140,10 @@ private:
     }
     template <class R>
     std::string shardAnswers(const R& op, Error& error) {
-        if constexpr (std::is_same_v<R, shard::TakeGarbage>) {
+        shard_requests++;
+        if constexpr (std::is_same_v<R, shard::FindGarbage>) {
+            return wire::encode(shard::FindGarbage::Reply{garbage.empty() ? std::vector<BlockServiceId>() : op.disks});
+        } else if constexpr (std::is_same_v<R, shard::TakeGarbage>) {
             return wire::encode(shard::TakeGarbage::Reply{garbage});
         } else if constexpr (std::is_same_v<R, shard::DoneGarbage>) {
             done = op.blocks;
@@ -289,6 +303,23 @@ TEST_F(MembershipTest, ErasesWhatAShardCallsGarbageAndSaysSo) {
     EXPECT_EQ(cluster.done, (std::vector<BlockId>{blockId(1), blockId(77)}));
     EXPECT_EQ(disk().store->catalog().find(blockId(1)), std::nullopt);
     EXPECT_NE(disk().store->catalog().find(blockId(2)), std::nullopt);
+}
+
+TEST_F(MembershipTest, AsksOnlyTheShardsThatHaveWorkHoweverManyThereAre) {
+    cluster.work.emplace();
+    service.setTransport(cluster);
+    join();
+    for (const u16 shards : {u16{8}, u16{800}}) {
+        cluster.shards = shards;
+        cluster.version++;
+        const u32 beats = cluster.beats;
+        ASSERT_TRUE(soon([&] { return cluster.beats > beats + 1; }));
+        EXPECT_EQ(cluster.shard_requests, 0u) << shards << " shards";
+    }
+    cluster.garbage = {blockId(77)};
+    cluster.repair = lostCopy();
+    cluster.work = {{ShardId{0}}, {ShardId{0}}};
+    ASSERT_TRUE(soon([&] { return !cluster.done.empty() && cluster.replaced; }));
 }
 
 TEST_F(MembershipTest, KeepsABlockThatAShardListsAsGarbageWithoutOwningIt) {

@@ -52,7 +52,7 @@ TEST(HardMount, ReadsWaitForDisksThatAreNotLost) {
         EXPECT_GE(took, 5 * kMinute);
         EXPECT_LT(took, 5 * kMinute + (silent ? 15 : 5) * kSecond);
         ASSERT_EQ(told.size(), 2u) << "once that it waits, once that it is over";
-        EXPECT_NE(told[0].find("disk 4 (blocks-4)"), std::string::npos) << told[0];
+        EXPECT_NE(told[0].find("disk 7 (blocks-7)"), std::string::npos) << told[0];
         EXPECT_EQ(told[1], "");
     }
 }
@@ -65,7 +65,7 @@ TEST(HardMount, ReadsFailSoonWhereTooManyDisksAreDeclaredDead) {
     const u64 start = w.clock.now().value;
     auto back = w.get("/f");
     EXPECT_EQ(back.code(), Code::Io);
-    EXPECT_NE(back.error().detail.find("disk 4 (blocks-4)"), std::string::npos) << back.error().message();
+    EXPECT_NE(back.error().detail.find("disk 7 (blocks-7)"), std::string::npos) << back.error().message();
     const u64 took = w.clock.now().value - start;
     EXPECT_GE(took, kMinute);
     EXPECT_LT(took, kMinute + 5 * kSecond);

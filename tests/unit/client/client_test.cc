@@ -354,7 +354,7 @@ TEST(Reader, TooFewServicesAreNamedAndWaitedForOnce) {
         auto back = w.get("/f");
         EXPECT_EQ(back.code(), Code::Io);
         EXPECT_NE(back.error().detail.find("needs 4 of 6 disks"), std::string::npos) << back.error().message();
-        EXPECT_NE(back.error().detail.find("disk 4 (blocks-4)"), std::string::npos) << back.error().message();
+        EXPECT_NE(back.error().detail.find("disk 7 (blocks-7)"), std::string::npos) << back.error().message();
         EXPECT_LT(w.clock.now().value - start, (silent ? 12 : 5) * kSecond);
         // Whoever comes next does not wait for them once more.
         start = w.clock.now().value;

@@ -33,18 +33,19 @@ std::set<std::string> allowed(const raft::StateMachine& machine) {
 }
 
 TEST(Rights, AClientOnlyReadsTheRegistry) {
-    EXPECT_EQ(allowed<registry::Request>(registry::Registry()), (std::set<std::string>{"Check", "GetLevels", "GetMap"}));
+    EXPECT_EQ(allowed<registry::Request>(registry::Registry()),
+              (std::set<std::string>{"Check", "GetChanges", "GetLevels", "GetMap", "GetShards"}));
 }
 
 TEST(Rights, AClientDoesNotSpeakForServersToShardsAndCoordinators) {
     const shard::Shard shard(kKeys);
     const auto files = allowed<shard::Request>(shard);
-    for (const char* of_servers :
-         {"Fate", "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService", "TakeRepairs", "TakeMoves",
-          "Deliver", "Step", "Purge", "Delivered", "ReportQuota", "FreeSooner", "OfferBlocks", "AdoptBlocks"})
+    for (const char* of_servers : {"Fate", "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService",
+                                   "TakeRepairs", "TakeMoves", "Deliver", "Step", "Purge", "Delivered", "ReportQuota",
+                                   "FreeSooner", "OfferBlocks", "AdoptBlocks", "FindGarbage", "SetShardCount"})
         EXPECT_FALSE(files.contains(of_servers)) << of_servers;
-    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 16);
-    EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 2);
+    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 18);
+    EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 3);
 }
 
 TEST(Rights, ThePolicyOfTheRootIsTheClusters) {

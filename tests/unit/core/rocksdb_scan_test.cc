@@ -5,6 +5,8 @@
 #include <filesystem>
 #include <fstream>
 #include "blocks/store/index/index.h"
+#include "core/base/random.h"
+#include "core/store/erased_ranges.h"
 #include "core/store/kv_rocksdb.h"
 
 namespace skua::store {
@@ -89,6 +91,79 @@ TEST_F(RocksdbScans, AFileThatCannotBeReadIsToldWhereverItStandsInItsLevel) {
             flip(file, at);
         }
     EXPECT_GT(told, 16);
+}
+
+// Long runs are erased, and rows are written into them again. Every other read may use only the cache.
+TEST_F(RocksdbScans, JumpsOverErasedRowsAndCachedReadsNeverChangeAnAnswer) {
+    const auto kv = std::move(KvRocksdb::open(dir, {.memtable_bytes = 64 << 10, .cache_bytes = 256 << 10}).value());
+    Rows expected = read(*kv);
+    Random random(1);
+    int missed = 0, cached = 0;
+    for (int step = 0; step < 3000; step++) {
+        Batch batch;
+        const auto first = static_cast<int>(random.below(kRows)),
+                   count = static_cast<int>(random.oneIn(20) ? random.below(400) : 1);
+        const bool erases = random.oneIn(2);
+        for (int i = first; i < std::min(kRows, first + count); i++) {
+            if (erases) batch.erase(key(i)), expected.erase(key(i));
+            else batch.put(key(i), expected[key(i)] = std::string(random.oneIn(50) ? 9000 : random.below(3) * 200, 'w'));
+        }
+        ASSERT_TRUE(kv->write(batch));
+        const auto [low, high] =
+            std::minmax({key(static_cast<int>(random.below(kRows))), key(static_cast<int>(random.below(kRows)))});
+        if (step % 2 == 0) kv->beginCachedOnly();
+        const std::optional<std::string> one = kv->get(low);
+        const Rows some = step % 4 == 0 ? Rows() : read(*kv, low, high);
+        const bool miss = kv->endCachedOnly();
+        ASSERT_FALSE(kv->failed());
+        missed += miss;
+        cached += !miss && step % 2 == 0;
+        if (miss) continue;
+        ASSERT_EQ(one, expected.contains(low) ? std::optional(expected[low]) : std::nullopt) << step;
+        ASSERT_TRUE(step % 4 == 0 || some == Rows(expected.lower_bound(low), expected.lower_bound(high))) << step;
+    }
+    EXPECT_GT(missed, 20);
+    EXPECT_GT(cached, 20);
+}
+
+// While a snapshot is open, replaced rows stay in one file with their tombstone.
+TEST_F(RocksdbScans, ACachedScanOverReplacedRowsIsWholeOrMisses) {
+    const auto kv = std::move(KvRocksdb::open(dir).value());
+    Batch before, after;
+    for (int i = 0; i < 1000; i++) before.put("d" + key(i), std::string(400, 'o'));
+    for (int i = 0; i < 1000; i += 100) after.put("d" + key(i), "new");
+    ASSERT_TRUE(kv->write(before));
+    const auto snapshot = kv->snapshot();
+    ASSERT_TRUE(kv->replace("d", "e", after) && kv->flush());
+    ASSERT_TRUE(kv->get("d" + key(0)));
+    kv->beginCachedOnly();
+    const Rows found = read(*kv, "d", "e");
+    EXPECT_TRUE(kv->endCachedOnly() || found.size() == 10) << found.size();
+    EXPECT_EQ(read(*kv, "d", "e").size(), 10u);
+}
+
+TEST_F(RocksdbScans, APrefetchBringsRowsIntoTheCache) {
+    const auto kv = std::move(KvRocksdb::open(dir).value());
+    const auto misses = [&] {
+        kv->beginCachedOnly();
+        (void)kv->get(key(500));
+        return kv->endCachedOnly();
+    };
+    EXPECT_TRUE(misses());
+    EXPECT_TRUE(misses());
+    EXPECT_TRUE(kv->prefetcher()->get(key(500)));
+    EXPECT_FALSE(misses());
+}
+
+TEST(ErasedRanges, AreBoundedAndKeepTheGapThatScansUse) {
+    ErasedRanges ranges;
+    ranges.add("q0", "r");
+    for (std::size_t i = 0; i < 3 * ErasedRanges::kMost; i++) {
+        ranges.wrote("q" + std::to_string(5'000'000 + i));
+        ASSERT_EQ(ranges.skip("q1"), "q5000000");
+        ASSERT_LE(ranges.size(), ErasedRanges::kMost);
+    }
+    EXPECT_EQ(ranges.skip("q5000001"), "q5000001");
 }
 
 TEST_F(RocksdbScans, RowsAreWholeWhileFilesComeAndGo) {

@@ -17,6 +17,22 @@ protected:
     void write(int entries) {
         for (int i = 0; i < entries; i++) propose(leader(), std::string(100, 'x')), settle();
     }
+    // The leader needs a few beats to notice that a follower is missing. Each server has room of its own.
+    void missWhileLeadersChange(bool and_back) {
+        backlog = BacklogInMemory::maker(kRoom * 10);
+        miss(1);
+        run(300 * kMillisecond);
+        write(300);
+        const u32 first = leader(), third = other(away, first);
+        step(first, Transfer{member(third)});
+        run(kSecond);
+        ASSERT_EQ(leader(), third);
+        write(100);
+        if (!and_back) return;
+        step(third, Transfer{member(first)});
+        run(kSecond);
+        ASSERT_EQ(leader(), first);
+    }
     void miss(int entries) {
         away = other(lead(3));
         cutOff(away);
@@ -43,6 +59,24 @@ TEST_F(Behind, AFollowerCatchesUpWithoutASnapshotAndThenTheSpaceIsFreed) {
     EXPECT_TRUE(comeBack());
     EXPECT_TRUE(allSpaceIsFree());
     write(100);
+    EXPECT_TRUE(allSpaceIsFree());
+}
+
+TEST_F(Behind, AFollowerCatchesUpFromANewLeader) {
+    missWhileLeadersChange(false);
+    EXPECT_TRUE(comeBack());
+}
+
+TEST_F(Behind, AFollowerCatchesUpFromALeaderThatHasReturned) {
+    missWhileLeadersChange(true);
+    EXPECT_TRUE(comeBack());
+}
+
+TEST_F(Behind, TheOtherFollowerFreesItsSpaceToo) {
+    miss(1);
+    run(300 * kMillisecond);
+    write(150);
+    EXPECT_TRUE(comeBack());
     EXPECT_TRUE(allSpaceIsFree());
 }
 

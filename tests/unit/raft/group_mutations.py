@@ -46,7 +46,7 @@ MUTATIONS = [
     ("who has no rows never stands", [(HEAD, "(fit() || (waits_ >= kCaretakerWaits && !alone()))", "fit()")]),
     ("a caretaker gives away the rows it has not", [(LEAD, "if (needsRows_) { // a caretaker's", "if (false) { // a caretaker's")]),
     ("who is removed but not yet never stands", [(HEAD, "log_.mayVote(options_.self, commit_)", "members().votes(options_.self)")]),
-    ("keep a backlog for a follower that cannot use it", [(LEAD, "!p.leftBehind && ", "")]),
+    ("keep a backlog for a follower that cannot use it", [(LEAD, "!p.leftBehind && p.match < last", "p.match < last")]),
     ("search the backlog one entry at a time", [(LEAD, "while (next > oldest() &&", "while (next > log_.base().index &&")]),
 ]
 TESTS = ["group_test", "group_lead_test", "backlog_test", "group_world_test"]

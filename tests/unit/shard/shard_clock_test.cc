@@ -29,6 +29,17 @@ void recover(World& w, const Rows& earlier) {
     w.restart();
 }
 
+TEST(ShardAfterRecovery, NoMessageToAnAddedShardHasTheNumberOfALostOne) {
+    World w;
+    w.now.level = kLevel;
+    const auto earlier = w.kv.rows();
+    ASSERT_TRUE(w.asServer(SetShardCount{2}));
+    EXPECT_FALSE(OutboxHeads::has(w.kv, {ShardId{1}}));
+    recover(w, earlier);
+    ASSERT_TRUE(w.asServer(SetShardCount{2}));
+    EXPECT_GE(OutboxHeads::get(w.kv, {ShardId{1}}).value_or(OutboxHead{}).last, u64{1} << 32);
+}
+
 TEST(ShardAfterRecovery, NoEditGivesAGenerationThatALostOneHad) {
     World w;
     World::Ids ids = w.reserve();

@@ -51,6 +51,32 @@ Task<> FakeTransport::others(u32 turns) {
     co_return Ok{};
 }
 
+Task<std::string> FakeTransport::askRegistry(std::string body, u64 limit_ns) {
+    registry::Request request;
+    CHECK(wire::decode(body, request));
+    if (std::holds_alternative<registry::GetShards>(request)) {
+        registry::GetShards::Reply reply;
+        for (u16 s = 0; s < map.map->shards; s++) {
+            const auto totals = shard::Totals::get(cluster_.rows(groupOf(ShardId{s})), {});
+            reply.inodes.push_back(totals ? static_cast<u64>(totals->inodes) : 0);
+        }
+        co_return wire::encode(reply);
+    }
+    const auto* whole = std::get_if<registry::GetMap>(&request);
+    const auto get = whole ? registry::GetChanges{whole->since, whole->wait} : std::get<registry::GetChanges>(request);
+    if (get.wait && !(get.since < map.map->version)) co_await sleepFor(clock_, limit_ns - kSecond);
+    const bool newer = get.since < map.map->version;
+    if (whole) co_return wire::encode(registry::GetMap::Reply{newer ? map.map : std::nullopt, map.disks, map.servers});
+    registry::GetChanges::Reply reply;
+    if (maps_.map() != *map.map) maps_.update(*map.map);
+    if (newer) maps_.answer(get.since, reply);
+    if (get.hints) {
+        hints_.update(map.map->version, {}, map.disks, map.servers);
+        hints_.answer(*get.hints, get.servers, reply);
+    }
+    co_return wire::encode(reply);
+}
+
 Task<Result<net::Message>> FakeTransport::group(std::string to, net::Message request, u64 limit_ns) {
     net::GroupRequest ask;
     CHECK(wire::decode(request.body, ask));
@@ -69,19 +95,9 @@ Task<Result<net::Message>> FakeTransport::group(std::string to, net::Message req
         levels.level = levels.ready = kLevel;
         reply.body.value = wire::encode(levels);
     } else if (ask.group == kRegistryGroup) {
-        registry::Request decoded;
         if (registry_away) co_return Error(Code::Unavailable, "refused");
-        if (!ask.body.value.empty()) {
-            CHECK(wire::decode(ask.body.value, decoded));
-            const auto& get = std::get<registry::GetMap>(decoded);
-            if (get.wait && !(get.since < map.map->version)) {
-                Sleep poll(clock_, limit_ns - kSecond);
-                co_await poll;
-            }
-            registry::GetMap::Reply answer = map;
-            if (!(get.since < map.map->version)) answer.map.reset();
-            reply.body.value = wire::encode(answer);
-        }
+        if (!ask.body.value.empty()) reply.body.value = co_await askRegistry(ask.body.value, limit_ns);
+        registry_bytes += reply.body.value.size();
     } else if (shards_away || ask.group == away) {
         co_return Error(Code::Unavailable, "refused");
     } else if (!ask.body.value.empty()) {
@@ -102,6 +118,7 @@ Task<Result<net::Message>> FakeTransport::group(std::string to, net::Message req
         if (!heard) co_return Error(Code::OutcomeUnknown, "no answer in time");
         reply.error = answer.error;
         reply.body.value = answer.body;
+        shard_bytes += answer.body.size();
     }
     net::Message out;
     out.kind = net::Kind::kGroup;

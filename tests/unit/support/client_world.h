@@ -13,6 +13,7 @@
 #include "core/data/checksum.h"
 #include "core/data/geometry.h"
 #include "core/data/receipt.h"
+#include "registry/feeds.h"
 #include "shard/state.h"
 #include "tests/common/pure_cluster.h"
 
@@ -82,6 +83,7 @@ public:
     std::map<u32, Disk> disks;
     registry::GetMap::Reply map;
     registry::Check::Reply registry_check;
+    u64 registry_bytes = 0, shard_bytes = 0;  // of their answers
     std::set<std::pair<GroupId, u8>> unknown; // requests, by tag, that these servers are too old for
     bool registry_away = false, shards_away = false;
     std::string registry_at;                        // the only address where it is; empty: any
@@ -96,6 +98,7 @@ public:
 
 private:
     Task<> others(u32 turns);
+    Task<std::string> askRegistry(std::string body, u64 limit_ns);
     Task<Result<net::Message>> group(std::string to, net::Message request, u64 limit_ns);
 
     Result<net::Message> finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum);
@@ -104,6 +107,8 @@ private:
     Clock& clock_;
     PureCluster& cluster_;
     const net::Keys& keys_;
+    registry::MapFeed maps_;
+    registry::HintFeed hints_;
     std::optional<net::GroupRequest> late_;
     Event gate_;
     u32 here_ = 0;

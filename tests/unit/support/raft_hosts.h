@@ -55,6 +55,7 @@ protected:
         std::map<u64, Result<std::string>> hosts;
         int leads = 0;
         std::vector<std::string> said;
+        std::vector<Effects::Fetch> fetches; // the test carries them out
     };
     void SetUp() override { make(3); }
     void make(u32 n) {
@@ -70,6 +71,7 @@ protected:
         o.store = storeOf(i);
         o.process = ++lives;
         o.keep_total_bytes = keepTotal;
+        o.fetches = fetching;
         h.leads = 0;
         auto machine = [this, &h](GroupId g) -> std::unique_ptr<StateMachine> {
             if (g == kRegistryGroup) return std::make_unique<registry::Registry>();
@@ -117,6 +119,7 @@ protected:
                 for (auto& r : due.host_replies) h.hosts.emplace(r.token, r.reply);
                 for (u64 t : due.lost) h.lost.insert(t);
                 for (std::string& line : due.said) h.said.push_back(std::move(line));
+                for (Effects::Fetch& fetch : due.fetches) h.fetches.push_back(std::move(fetch));
                 if (due.flush_rows) {
                     EXPECT_TRUE(h.kv.flush());
                     h.server->rowsFlushed(now(i), due.flush_rows, h.out);
@@ -190,6 +193,7 @@ protected:
     std::map<u32, i64> ahead; // clocks, by ns
     std::set<u32> logFull;    // it takes nothing just now
     std::set<u32> empties;    // came back with another store
+    bool fetching = false;    // ServerOptions::fetches
     std::size_t keepTotal = kKeepTotalBytes;
     u64 clock = kHour, tokens = 0, lives = 0, frames = 0, bytes = 0, writesDone = 0;
     const GroupId group = groupOf(ShardId{0});

@@ -14,7 +14,7 @@ namespace skua::registry {
 
 struct FakeLeader final : raft::Leader {
     void propose(std::string body) override { proposals.push_back(std::move(body)); }
-    void call(GroupId, std::string, u64) override {}
+    void call(GroupId group, std::string body, u64 token) override { called.push_back({group, std::move(body), token}); }
     void tellHost(std::string address, std::string body, u64 token) override {
         told.push_back({std::move(address), std::move(body), token});
     }
@@ -23,7 +23,13 @@ struct FakeLeader final : raft::Leader {
         std::string address, body;
         u64 token;
     };
+    struct Called {
+        GroupId group;
+        std::string body;
+        u64 token;
+    };
     std::vector<std::string> proposals;
+    std::vector<Called> called;
     std::vector<Told> told;
     Random rng{1};
 };
