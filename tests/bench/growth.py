@@ -187,5 +187,5 @@ def bench(record: Record, quick: bool) -> None:
     scattered(record, 2000 if quick else 20_000)
     freeing(record, 15_000 if quick else 100_000)
     listing(record, 100_000 if quick else 1_000_000)
-    checking(record, 100_000 if quick else 1_000_000)
+    checking(record, 100_000 if quick else 500_000)
     many_files(record, (30_000, 300_000) if quick else (300_000, 10_000_000))
