@@ -58,7 +58,7 @@ CXXFLAGS += -Wno-subobject-linkage
 endif
 CXXFLAGS += $(EXTRA)
 LDFLAGS += -Wl,--as-needed
-LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lcrypto -lspdlog -lfmt -lcpp-httplib -lpthread
+LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lssl -lcrypto -lspdlog -lfmt -lcpp-httplib -lpthread
 LIBS := $(LIBS_CORE) $(if $(SAN),,-ljemalloc)
 
 # --- what is built from what --------------------------------------------------------------------------

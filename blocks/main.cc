@@ -97,13 +97,9 @@ int run(RunFlags& flags) {
     if (auto fine = net::checkRegistry(flags.common.registry, *config); !fine) return fail(fine.error());
     const auto cache_bytes = cacheBytes(flags.cache_mib, *config, usableMemory());
     if (!cache_bytes) return fail(cache_bytes.error()), kUsage;
-    if (flags.loops > kMostLoops)
-        return fail(Error(Code::Invalid, fmt::format("--loops must be at most {}", kMostLoops))), kUsage;
-    if (flags.loops == 0) {
-        const auto configured = loopCount(*config, usableProcessors());
-        if (!configured) return fail(configured.error()), kUsage;
-        flags.loops = *configured;
-    }
+    const auto loop_count = loopCount(flags.loops, *config, usableProcessors());
+    if (!loop_count) return fail(loop_count.error()), kUsage;
+    flags.loops = *loop_count;
     const auto key = config->clusterKey();
     if (!key) return fail(key.error());
     const auto keys = net::Keys::load(*key);

@@ -1,5 +1,5 @@
-// StateMachine: what a replicated service is to its host (raft/host/server.h). Pure: it sees its arguments
-// and nothing else, so replicas cannot drift and the simulator runs the same code.
+// StateMachine: what a replicated service is to its host (raft/host/server.h). Pure: it sees only its arguments, so replicas
+// cannot drift. Machines of different groups run at the same time (group_loops.h), and must not change what they share.
 //
 //   a request comes ──classify──► kQuery     query(), on a leader that may read; nothing is logged
 //                             ├─► kVolatile  tell(), changes only the leader's memory (heartbeats)

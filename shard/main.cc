@@ -9,6 +9,11 @@ int main(int argc, char** argv) {
     Flags flags("skua-shard", "Runs a metadata server, which keeps directories and attributes of files.");
     raft::HostOptions options;
     raft::hostFlags(flags, options);
+    options.loops = 0;
+    flags.option(
+        "--loops", options.loops,
+        "Event loops over which the shards are spread, at most 64; 0: `loops` of the configuration, or one for every two "
+        "processors and at most 8");
     flags.parse(argc, argv);
     raft::HostRole role;
     role.kind = "shard";

@@ -63,4 +63,10 @@ Result<unsigned> loopCount(const Config& config, unsigned processors) {
     return static_cast<unsigned>(*count);
 }
 
+Result<unsigned> loopCount(u64 flag, const Config& config, unsigned processors) {
+    if (flag > kMostLoops) return Error(Code::Invalid, "--loops must be at most " + std::to_string(kMostLoops));
+    if (flag == 0) return loopCount(config, processors);
+    return static_cast<unsigned>(flag);
+}
+
 } // namespace skua

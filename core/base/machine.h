@@ -15,8 +15,10 @@ u64 usableMemory(const std::string& root = "");
 // The processors that this process may run on, or fewer if a control group limits its time. At least 1.
 unsigned usableProcessors(const std::string& root = "");
 
-// How many event loops move data (core/async/loops.h): `loops` of the configuration, or else one for every two processors and at
-// most 8. Invalid: the value is not a number from 1 to kMostLoops.
+// How many event loops a process has (core/async/loops.h): `loops` of the configuration, or else one for every two processors and
+// at most 8. Invalid: the value is not a number from 1 to kMostLoops.
 Result<unsigned> loopCount(const Config& config, unsigned processors);
+// The same, unless the option --loops has given a number other than 0.
+Result<unsigned> loopCount(u64 flag, const Config& config, unsigned processors);
 
 } // namespace skua

@@ -7,6 +7,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include "core/net/lend.h"
+#include "core/net/tls.h"
 
 namespace skua::net {
 
@@ -15,6 +16,12 @@ constexpr std::size_t kStagedBody = 4096;    // larger bodies are not copied tog
 constexpr std::size_t kVectorsPerCall = 512; // of IOV_MAX
 constexpr std::size_t kKeepStaged = 256u << 10;
 constexpr u8 kZeros[kFrameAlign] = {};
+
+Result<std::size_t> bytesReceived(int result) {
+    if (result == 0) return Error(Code::Unavailable, "the other side closed the connection");
+    if (result < 0 && result != -EINTR) return kernelError(result);
+    return static_cast<std::size_t>(std::max(result, 0));
+}
 } // namespace
 
 void tuneSocket(int fd, bool loopback) {
@@ -68,21 +75,24 @@ Task<Error> Connection::run() {
         const auto receive = [fd = fd_, room, flags = parser_.wantsAll() ? MSG_WAITALL : 0](Ring& ring) {
             return ring.recv(fd, room.data(), room.size(), flags);
         };
-        int got = 0;
-        if (loopTakes(room.size())) {
-            got = co_await loops_->submit(receive);
+        Result<std::size_t> got = std::size_t{0};
+        if (peer_.tls) {
+            got = co_await receiveEncrypted(room, parser_.wantsAll());
+        } else if (loopTakes(room.size())) {
+            const int result = co_await loops_->submit(receive);
+            got = bytesReceived(result);
         } else {
             Operation op = receive(ring_);
             (void)co_await op;
-            got = op.result();
+            got = bytesReceived(op.result());
         }
-        if (got <= 0) {
-            if (got == -EINTR) continue;
-            close(got == 0 ? Error(Code::Unavailable, "the other side closed the connection") : kernelError(got));
+        if (!got) {
+            close(got.error());
             break;
         }
-        if (parser_.wantsAll()) listener_.transferred(*this, began, static_cast<std::size_t>(got));
-        const auto ok = parser_.arrived(static_cast<std::size_t>(got), *this);
+        if (*got == 0) continue;
+        if (parser_.wantsAll()) listener_.transferred(*this, began, *got);
+        const auto ok = parser_.arrived(*got, *this);
         if (!ok) close(ok.error());
     }
     while (sending_) {
@@ -98,6 +108,19 @@ Task<Error> Connection::run() {
     fd_ = -1;
     running_ = false;
     co_return why_;
+}
+
+Task<Result<std::size_t>> Connection::receiveEncrypted(std::span<u8> room, bool all) {
+    for (std::size_t filled = 0;;) {
+        CO_TRY(const std::size_t more, peer_.tls->read(room.subspan(filled)));
+        filled += more;
+        if (filled == room.size() || (filled > 0 && !all)) co_return filled;
+        const std::span<u8> records = peer_.tls->room(all);
+        Operation op = ring_.recv(fd_, records.data(), records.size(), 0);
+        (void)co_await op;
+        CO_TRY(const std::size_t got, bytesReceived(op.result()));
+        peer_.tls->arrived(got);
+    }
 }
 
 Result<> Connection::received(const FrameHeader& header, Message&& message) {
@@ -195,6 +218,7 @@ bool Connection::toLend(std::size_t vector) const {
 }
 
 void Connection::sendRest() {
+    if (peer_.tls) return sendEncrypted();
     if (toLend(firstVector_)) return lendNext();
     std::size_t end = firstVector_, bytes = 0;
     while (end < std::min(vectors_.size(), firstVector_ + kVectorsPerCall) && !toLend(end)) bytes += vectors_[end++].iov_len;
@@ -222,7 +246,29 @@ void Connection::lendNext() {
     });
 }
 
+void Connection::sendEncrypted() {
+    if (recordsSent_ == records_.size()) {
+        bytesInRecords_ = recordsSent_ = 0;
+        for (std::size_t i = firstVector_; i < vectors_.size() && bytesInRecords_ < Tls::kBatchBytes; i++) {
+            const std::size_t size = std::min(vectors_[i].iov_len, Tls::kBatchBytes - bytesInRecords_);
+            if (const auto written = peer_.tls->write({static_cast<const u8*>(vectors_[i].iov_base), size}); !written) {
+                close(written.error());
+                return complete(-EPIPE);
+            }
+            bytesInRecords_ += size;
+        }
+        records_ = peer_.tls->takeRecords();
+    }
+    io_uring_sqe* e = ring_.entry();
+    io_uring_prep_send(e, fd_, records_.data() + recordsSent_, records_.size() - recordsSent_, MSG_NOSIGNAL | MSG_WAITALL);
+    io_uring_sqe_set_data(e, static_cast<Completion*>(this));
+}
+
 void Connection::complete(int result) {
+    if (result > 0 && peer_.tls) { // The bytes of the batch count as sent when all their records are.
+        recordsSent_ += static_cast<std::size_t>(result);
+        result = recordsSent_ == records_.size() ? static_cast<int>(bytesInRecords_) : -EAGAIN;
+    }
     if (result > 0) {
         auto n = static_cast<std::size_t>(result);
         setQueued(queued_ - n);
@@ -243,6 +289,8 @@ void Connection::complete(int result) {
     }
     sending_ = false;
     leaving_.clear();
+    std::string().swap(records_);
+    recordsSent_ = 0;
     if (open_ && !filling_.pieces.empty() && !std::exchange(soon_, true)) ring_.prepareSoon(*this);
     progress_.pulse();
 }

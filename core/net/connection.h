@@ -4,6 +4,7 @@
 // sendmsg. Small bodies are copied together, and large ones are sent from where they are. payloads.h says how payloads travel.
 // run() receives until either side closes. Used by Server and Pool; a shared_ptr because replies and
 // the kernel may outlive its owner's interest. With Loops, one of them makes each large copy into or out of the socket.
+// With TLS, the main loop encrypts and decrypts everything, a part of a batch at a time.
 // Thread-safety: none.
 #pragma once
 
@@ -96,6 +97,8 @@ private:
     bool toLend(std::size_t vector) const;
     void sendRest();
     void lendNext();
+    void sendEncrypted();
+    Task<Result<std::size_t>> receiveEncrypted(std::span<u8> room, bool all);
     bool loopTakes(std::size_t bytes) const { return loops_ && loops_->takes(bytes); }
     void setQueued(std::size_t bytes);
     bool paused() const override {
@@ -124,6 +127,8 @@ private:
     std::vector<iovec> vectors_;
     std::size_t firstVector_ = 0;
     msghdr header_{};
+    std::string records_;                              // of TLS, being sent
+    std::size_t recordsSent_ = 0, bytesInRecords_ = 0; // the second counts bytes of the batch
 };
 
 // Options of a connected socket: no delay, keepalive, CUBIC on loopback (docs/architecture.md, "What the hardware costs").

@@ -4,6 +4,7 @@
 #include <cstring>
 #include "core/base/config.h"
 #include "core/base/random.h"
+#include "core/net/tls.h"
 
 namespace skua::net {
 
@@ -13,14 +14,16 @@ constexpr u32 kMagic = 0x41554B53; // "SKUA"
 
 enum class Verdict : u8 { kFine = 0, kOtherProtocol = 1, kOtherCluster = 2, kKeyRefused = 3 };
 
+constexpr u16 kKnowsTls = 1, kDemandsTls = 2;
+
 // Magic, protocol and status stay where they are in every protocol to come.
 struct Hello {
     u32 magic = kMagic;
     u32 protocol = 0; // the lowest that the sender speaks
     u64 cluster = 0;
     u8 role = 0;
-    u8 status = 0; // of a server's: why it goes no further
-    u16 zero = 0;
+    u8 status = 0;       // of a server's: why it goes no further
+    u16 flags = 0;       // Releases without TLS send 0, and ignore what they get.
     u32 key_version = 0; // of a client's key
     u32 highest = 0;     // 0: `protocol` is the only one
     u32 zeros = 0;
@@ -38,14 +41,19 @@ struct Short { // the client's proof, and the server's verdict
 };
 static_assert(sizeof(Short) == 64);
 
-std::array<u8, 32> proofOf(const MacKey& key, std::string_view label, const Hello& client, Hello server) {
+std::string withHellos(std::string_view label, const Hello& client, Hello server) {
     std::memset(server.proof, 0, sizeof server.proof);
     std::string all(label);
     all.append(reinterpret_cast<const char*>(&client), sizeof client);
     all.append(reinterpret_cast<const char*>(&server), sizeof server);
-    return Hmac(key).full(all);
+    return all;
+}
+std::array<u8, 32> proofOf(const MacKey& key, std::string_view label, const Hello& client, const Hello& server) {
+    return Hmac(key).full(withHellos(label, client, server));
 }
 constexpr std::string_view kServerLabel = "skua: the server knows the key\n", kClientLabel = "skua: the client knows the key\n";
+
+constexpr std::string_view kTlsPurpose = "skua: the secret of TLS\n";
 
 constexpr u32 kFirstHello = 2; // the protocol since which a hello looks like this
 
@@ -65,6 +73,7 @@ Hello helloOf(const Credentials& mine, Protocols speaks) {
     h.highest = speaks.highest > speaks.lowest ? speaks.highest : 0;
     h.cluster = mine.cluster.value;
     h.role = static_cast<u8>(mine.role);
+    h.flags = mine.demands_tls ? kKnowsTls | kDemandsTls : kKnowsTls;
     h.key_version = mine.version;
     std::memcpy(h.name, mine.name.data(), std::min(mine.name.size(), kMaxPeerName));
     randomFromKernel(h.nonce, sizeof h.nonce);
@@ -123,6 +132,26 @@ Task<Result<>> farewell(Ring& ring, int fd, const void* from, std::size_t size, 
     co_return Ok{};
 }
 
+// Null: neither side has demanded TLS.
+Task<Result<std::shared_ptr<Tls>>> encrypt(Ring& ring, int fd, Tls::Side side, MacKey key, Hello client, Hello server,
+                                           Monotonic deadline) {
+    if (!((client.flags | server.flags) & kDemandsTls)) co_return std::shared_ptr<Tls>();
+    CO_TRY(std::shared_ptr<Tls> tls, Tls::make(side, deriveKey(key, withHellos(kTlsPurpose, client, server))));
+    for (;;) {
+        CO_TRY(const bool done, tls->shake());
+        const std::string records = tls->takeRecords();
+        CO_TRY_OK(co_await transmit(ring, fd, records.data(), records.size(), deadline));
+        if (done) co_return tls;
+        if (ring.now() >= deadline) co_return Error(Code::Unavailable, "the TLS handshake has taken too long");
+        const std::span<u8> room = tls->room(false);
+        Operation op = ring.recv(fd, room.data(), room.size(), 0, rest(ring, deadline));
+        (void)co_await op;
+        if (op.result() == 0) co_return Error(Code::Unavailable, "the connection was closed during the TLS handshake");
+        if (op.result() < 0) co_return kernelError(op.result());
+        tls->arrived(static_cast<std::size_t>(op.result()));
+    }
+}
+
 Error refused(const Address& where, u8 status, Protocols theirs, Protocols ours, const Credentials& mine) {
     switch (static_cast<Verdict>(status)) {
         case Verdict::kOtherProtocol:
@@ -156,6 +185,9 @@ Task<Result<Peer>> openHandshake(Ring& ring, int fd, const Credentials& mine, Ad
         co_return refused(where, static_cast<u8>(Verdict::kOtherCluster), {}, {}, mine);
     if (!equalConstantTime(theirs.proof, proofOf(mine.key, kServerLabel, ours, theirs)))
         co_return refused(where, static_cast<u8>(Verdict::kKeyRefused), {}, {}, mine);
+    if (mine.demands_tls && !(theirs.flags & kKnowsTls))
+        co_return Error(Code::NotSupported,
+                        where.text + ": this server cannot encrypt, and the key file here has `tls = yes`; upgrade that server");
 
     Short proof;
     const auto value = proofOf(mine.key, kClientLabel, ours, theirs);
@@ -168,7 +200,12 @@ Task<Result<Peer>> openHandshake(Ring& ring, int fd, const Credentials& mine, Ad
                         where.text + ": the server closed the connection; it may have refused the key, or it is stopping");
     if (verdict.magic != kMagic || verdict.status != 0) co_return refused(where, verdict.status, {}, {}, mine);
 
+    auto tls = co_await encrypt(ring, fd, Tls::Side::kClient, mine.key, ours, theirs, deadline);
+    if (tls.code() == Code::NotSupported) co_return tls.error();
+    if (!tls) co_return Error(Code::Unavailable, where.text + ": " + tls.error().detail);
+
     Peer peer;
+    peer.tls = std::move(*tls);
     peer.role = Role::kServer;
     peer.name = nameOf(theirs);
     peer.address = where;
@@ -192,6 +229,13 @@ Task<Result<Peer>> serveHandshake(Ring& ring, int fd, const Credentials& mine, c
         ours.status = static_cast<u8>(Verdict::kOtherProtocol);
         CO_TRY_OK(co_await farewell(ring, fd, &ours, sizeof ours, deadline));
         co_return Error(Code::NotSupported, "speaks protocol " + show(protocolsOf(theirs)) + ", we speak " + show(speaks));
+    }
+    if (mine.demands_tls && !(theirs.flags & kKnowsTls) && theirs.cluster == mine.cluster.value) {
+        ours.status = static_cast<u8>(Verdict::kOtherProtocol); // Earlier releases then ask for an upgrade.
+        ours.protocol = speaks.highest;
+        ours.highest = 0;
+        CO_TRY_OK(co_await farewell(ring, fd, &ours, sizeof ours, deadline));
+        co_return Error(Code::NotSupported, "its release cannot encrypt, and the key file here has `tls = yes`");
     }
     if (theirs.cluster != mine.cluster.value) {
         ours.status = static_cast<u8>(Verdict::kOtherCluster);
@@ -221,6 +265,9 @@ Task<Result<Peer>> serveHandshake(Ring& ring, int fd, const Credentials& mine, c
     CO_TRY_OK(co_await transmit(ring, fd, &verdict, sizeof verdict, deadline));
 
     Peer peer;
+    CO_TRY(peer.tls, co_await encrypt(ring, fd, Tls::Side::kServer, key, theirs, ours, deadline));
+    if (peer.tls && client && admit && !admit(name, theirs.key_version)) // It may have been revoked meanwhile.
+        co_return Error(Code::Denied, "revoked key of " + name + " version " + std::to_string(theirs.key_version));
     peer.role = client ? Role::kClient : Role::kServer;
     peer.name = name;
     peer.key_version = theirs.key_version;

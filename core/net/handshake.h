@@ -9,10 +9,16 @@
 //
 // Each hello says the lowest and the highest protocol that its sender speaks; both then speak the lower one of the two highest.
 // Without a protocol in common the server answers with those that it speaks. Release 2 sends and compares only the lowest.
+//
+// If either hello demands TLS, a TLS handshake follows the verdict, and all frames are encrypted (tls.h). Its secret is derived
+// like a proof. The proofs cover the demand, so nobody on the way can remove it. A side that demands TLS refuses releases without
+// it.
+//
 // Each side gives the other 5 s. Owns nothing: the caller closes the fd.
 #pragma once
 
 #include <functional>
+#include <memory>
 #include "core/async/ring.h"
 #include "core/base/version.h"
 #include "core/net/keys.h"
@@ -26,6 +32,8 @@ struct Protocols {
     u32 lowest = kOldestLevel, highest = kProtocol;
 };
 
+class Tls;
+
 // The other end, proven.
 struct Peer {
     Role role = Role::kClient;
@@ -34,6 +42,7 @@ struct Peer {
     u64 connection = 0;          // never reused in this process
     Address address;             // as seen from here
     u32 protocol = kOldestLevel; // that both speak
+    std::shared_ptr<Tls> tls{};  // for the Connection alone; null: the connection is in clear
 };
 
 // Asked by a server before it welcomes a client: is this version of the name's key still good?

@@ -5,17 +5,23 @@
 #include <fmt/ranges.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <algorithm>
+#include <array>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <map>
 #include "core/base/config.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
 #include "core/base/text_file.h"
+#include "core/base/values.h"
 
 namespace skua::net {
 
 namespace {
+
+constexpr std::array<std::string_view, 5> kNames{"name", "version", "cluster", "key", "tls"};
 
 std::string hex(const MacKey& key) { return fmt::format("{:02x}", fmt::join(key, "")); }
 
@@ -51,12 +57,19 @@ Result<std::map<std::string, std::string>> readSecret(const std::string& path) {
     const auto plain = plainText({text, static_cast<std::size_t>(n)});
     if (!plain) return Error(Code::Invalid, path + ": this is not a key file, " + plain.error().detail);
     std::string_view rest = *plain;
-    while (!rest.empty()) {
+    for (u32 number = 1; !rest.empty(); number++) {
         const auto end = rest.find('\n');
         const auto line = trimmed(rest.substr(0, end));
-        if (const auto equals = line.find('='); equals != line.npos && line[0] != '#')
-            values[std::string(trimmed(line.substr(0, equals)))] = unquoted(trimmed(line.substr(equals + 1)));
         rest.remove_prefix(end == rest.npos ? rest.size() : end + 1);
+        if (line.empty() || line[0] == '#') continue;
+        const auto equals = line.find('=');
+        const std::string name(equals == line.npos ? "" : trimmed(line.substr(0, equals)));
+        if (std::ranges::count(kNames, name) != 0) values[name] = unquoted(trimmed(line.substr(equals + 1)));
+        else if (line.size() >= 3 && strncasecmp(line.data(), "tls", 3) == 0) // This mistake would leave the traffic in clear.
+            return Error(Code::Invalid, path + ": the line about TLS must be `tls = yes` or `tls = no`");
+        else
+            std::fprintf(stderr, "%s: warning: %s: line %u is unknown, and ignored\n", program_invocation_short_name,
+                         path.c_str(), number);
     }
     return values;
 }
@@ -72,6 +85,16 @@ Result<ClusterId> clusterFrom(const std::string& text, const std::string& path) 
     return ClusterId{*id};
 }
 
+Result<bool> tlsFrom(const std::map<std::string, std::string>& values, const std::string& path) {
+    const auto text = values.find("tls");
+    if (text == values.end()) return false;
+    const auto demanded = parseSwitch(text->second);
+    if (!demanded) return Error(Code::Invalid, path + ": `tls` must be yes or no");
+    return demanded;
+}
+
+std::string tlsLine(bool demanded) { return demanded ? "tls = yes\n" : ""; }
+
 bool goodName(std::string_view name) {
     if (name.empty() || name.size() > kMaxPeerName) return false;
     for (char c : name)
@@ -81,22 +104,23 @@ bool goodName(std::string_view name) {
 
 } // namespace
 
-Keys Keys::random(ClusterId cluster) {
+Keys Keys::random(ClusterId cluster, bool tls) {
     MacKey key;
     randomFromKernel(key.data(), key.size());
-    return Keys(cluster, key);
+    return Keys(cluster, key, tls);
 }
 
 Result<Keys> Keys::load(const std::string& path) {
     TRY(auto values, readSecret(path));
     TRY(const ClusterId cluster, clusterFrom(values["cluster"], path));
     TRY(const MacKey key, keyFrom(values["key"], path));
-    return Keys(cluster, key);
+    TRY(const bool tls, tlsFrom(values, path));
+    return Keys(cluster, key, tls);
 }
 
 Result<> Keys::save(const std::string& path) const {
     return writeSecret(path, "# The key of a SkuaFS cluster: who has it may do anything there.\ncluster = " +
-                                 toHex(cluster_.value) + "\nkey = " + hex(key_) + "\n");
+                                 toHex(cluster_.value) + "\nkey = " + hex(key_) + "\n" + tlsLine(tls_));
 }
 
 // The cluster's id is part of every purpose: no key of one cluster is good in another.
@@ -114,6 +138,7 @@ Credentials Credentials::server(const Keys& keys, const std::string& name) {
     c.role = Role::kServer;
     c.name = name.substr(0, kMaxPeerName);
     c.cluster = keys.cluster();
+    c.demands_tls = keys.demandsTls();
     c.key = keys.serverKey();
     c.keys = keys;
     return c;
@@ -125,6 +150,7 @@ Credentials Credentials::client(const Keys& keys, const std::string& name, u32 v
     c.name = name.substr(0, kMaxPeerName);
     c.version = version;
     c.cluster = keys.cluster();
+    c.demands_tls = keys.demandsTls();
     c.key = keys.clientKey(c.name, version);
     return c;
 }
@@ -143,12 +169,13 @@ Result<Credentials> Credentials::loadClient(const std::string& path) {
     c.version = static_cast<u32>(std::stoul(version));
     TRY(c.cluster, clusterFrom(values["cluster"], path));
     TRY(c.key, keyFrom(values["key"], path));
+    TRY(c.demands_tls, tlsFrom(values, path));
     return c;
 }
 
 std::string Credentials::clientText() const {
     return "# A client's key of a SkuaFS cluster: keep it secret.\nname = " + name + "\nversion = " + std::to_string(version) +
-           "\ncluster = " + toHex(cluster.value) + "\nkey = " + hex(key) + "\n";
+           "\ncluster = " + toHex(cluster.value) + "\nkey = " + hex(key) + "\n" + tlsLine(demands_tls);
 }
 
 Result<> Credentials::saveClient(const std::string& path) const { return writeSecret(path, clientText()); }

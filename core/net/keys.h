@@ -3,6 +3,7 @@
 //   cluster.key   servers only    "cluster = <16 hex>", "key = <64 hex>"; mode 0600
 //   NAME.key      a client's      "name = N", "version = 1", "cluster = <16 hex>", "key = <64 hex>"; mode 0600
 //
+// Either may also have "tls = yes". Whoever uses that file then accepts only encrypted connections (handshake.h).
 // A key file that its group or others can read is refused. Keys are never logged.
 #pragma once
 
@@ -19,12 +20,13 @@ inline constexpr std::size_t kMaxPeerName = 31;
 // The cluster's key, and what is derived from it.
 class Keys {
 public:
-    Keys(ClusterId cluster, const MacKey& key) : cluster_(cluster), key_(key) {}
-    static Keys random(ClusterId cluster);
+    Keys(ClusterId cluster, const MacKey& key, bool tls = false) : cluster_(cluster), key_(key), tls_(tls) {}
+    static Keys random(ClusterId cluster, bool tls = false);
     static Result<Keys> load(const std::string& path);
     Result<> save(const std::string& path) const; // refuses to overwrite; durable when it returns
 
     ClusterId cluster() const { return cluster_; }
+    bool demandsTls() const { return tls_; }
     MacKey receiptKey(BlockServiceId service) const; // of one disk's receipts
     MacKey readKeyKey() const;                       // of every content's read key
     MacKey serverKey() const;                        // that servers show each other
@@ -33,6 +35,7 @@ public:
 private:
     ClusterId cluster_;
     MacKey key_;
+    bool tls_;
 };
 
 // What a process shows at the other end, and, a server, checks others by.
@@ -43,6 +46,7 @@ struct Credentials {
     ClusterId cluster;
     MacKey key{};             // clientKey() or serverKey()
     std::optional<Keys> keys; // servers
+    bool demands_tls = false;
 
     static Credentials server(const Keys& keys, const std::string& name);
     static Credentials client(const Keys& keys, const std::string& name, u32 version = 1);

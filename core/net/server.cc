@@ -5,6 +5,7 @@
 #include <cstring>
 #include "core/base/log.h"
 #include "core/net/address.h"
+#include "core/net/tls.h"
 #include "core/wire/codec.h"
 
 namespace skua::net {
@@ -62,6 +63,7 @@ Server::Server(Ring& ring, Credentials credentials, Handler& handler, ServerOpti
 Server::~Server() { CHECK(listening_.empty() && connections_.empty()); }
 
 Result<> Server::listen(const std::vector<std::string>& addresses) {
+    if (credentials_.demands_tls) TRY_OK(Tls::make(Tls::Side::kServer, credentials_.key)); // Else it could serve nobody.
     for (const auto& text : addresses) {
         TRY(SocketAddress at, resolveAddress(Address{text}));
         const int fd = ::socket(at.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -81,6 +83,7 @@ Result<> Server::listen(const std::vector<std::string>& addresses) {
         listening_.push_back(fd);
         tasks_.spawn(acceptLoop(fd));
     }
+    if (credentials_.demands_tls) log::info("accepts only encrypted connections");
     return Ok{};
 }
 

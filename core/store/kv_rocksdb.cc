@@ -7,6 +7,7 @@
 #include <rocksdb/slice_transform.h>
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
+#include <atomic>
 #include <utility>
 #include "core/base/check.h"
 #include "core/store/rocksdb_log.h"
@@ -20,8 +21,21 @@ constexpr std::size_t kTablePrefix = 5; // a group's number and a table's letter
 rocksdb::Slice slice(std::string_view s) { return {s.data(), s.size()}; }
 } // namespace
 
+struct KvRocksdb::Database {
+    Database(const std::string& dir, RocksdbOptions o) : options(o), files(dir) {}
+    ~Database() { files.end(); }
+    Database(const Database&) = delete;
+
+    const RocksdbOptions options;
+    RoomFiles files; // outlives db
+    std::unique_ptr<rocksdb::DB> db;
+    std::atomic<std::size_t> written = 0; // since it waits for room
+};
+
+void KvRocksdb::prepareThread() { rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); }
+
 Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, RocksdbOptions options) {
-    rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable); // of this thread: it counts every comparison of keys else
+    prepareThread();
     rocksdb::Options o;
     o.create_if_missing = true;
     o.write_buffer_size = options.memtable_bytes;
@@ -32,15 +46,20 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     o.memtable_whole_key_filtering = true;
     // A turn's rows come sorted: each is looked for from where the last one of its table went.
     o.memtable_insert_with_hint_prefix_extractor.reset(rocksdb::NewFixedPrefixTransform(kTablePrefix));
-    o.allow_concurrent_memtable_write = false; // one thread writes
+    o.allow_concurrent_memtable_write = options.several_writers;
     o.statistics = RocksdbScan::missCounter();
-    o.max_open_files = 512;
+    o.max_open_files = static_cast<int>(options.open_files);
     o.max_manifest_file_size = kManifestBytes;
     o.keep_log_file_num = 2;
     o.info_log_level = rocksdb::WARN_LEVEL;
     o.max_log_file_size = 4u << 20;
     o.compression = rocksdb::kLZ4Compression;
     o.level_compaction_dynamic_level_bytes = true;
+    // New rows lie all over the keys, so each compaction of level 0 rewrites the whole level below. That one is therefore kept as
+    // small as level 0 is. Small files let the next compactions pass over old inodes; deeper levels have larger ones.
+    o.max_bytes_for_level_base = options.memtable_bytes;
+    o.target_file_size_base = options.memtable_bytes / 8;
+    o.target_file_size_multiplier = 2;
     // The bytes of small files: beside the tree, which compactions write anew again and again.
     o.enable_blob_files = true;
     o.min_blob_size = 8u << 10;
@@ -55,7 +74,9 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     // would be read and decompressed anew by every lookup (measured: creates fell from 10,000 to 1,600 a second).
     table.block_cache = rocksdb::NewLRUCache(options.cache_bytes, 3);
     o.blob_cache = table.block_cache;
-    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
+    // Each false hit of a filter is a read of the disk. With 16 bits for a key, it is one lookup in a thousand.
+    table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(16));
+    table.prepopulate_block_cache = rocksdb::BlockBasedTableOptions::PrepopulateBlockCache::kFlushOnly;
     table.cache_index_and_filter_blocks = true;
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
     table.partition_filters = true;
@@ -66,22 +87,23 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     table.format_version = 5;
     o.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
     TRY_OK(checkRocksdbFiles(dir));
-    auto files = std::make_unique<RoomFiles>(dir);
-    o.env = files->env();
+    auto database = std::make_shared<Database>(dir, options);
+    o.env = database->files.env();
     rocksdb::DB* db = nullptr;
     const rocksdb::Status s = rocksdb::DB::Open(o, dir, &db);
     if (!s.ok()) return Error(s.IsNoSpace() ? Code::NoSpace : Code::Io, "rows in " + dir + ": " + s.ToString());
-    std::unique_ptr<KvRocksdb> kv(new KvRocksdb);
-    kv->db_.reset(db);
-    kv->scan_ = std::make_unique<RocksdbScan>(*db);
-    kv->files_ = std::move(files);
-    kv->files_->arm();
-    kv->memtableBytes_ = options.memtable_bytes;
-    return kv;
+    database->db.reset(db);
+    database->files.arm();
+    return std::unique_ptr<KvRocksdb>(new KvRocksdb(std::move(database), RocksdbScan(*db)));
 }
 
-KvRocksdb::KvRocksdb() = default;
-KvRocksdb::~KvRocksdb() { files_->end(); }
+KvRocksdb::KvRocksdb(std::shared_ptr<Database> database, RocksdbScan scan)
+    : database_(std::move(database)), db_(database_->db.get()), scan_(std::make_unique<RocksdbScan>(std::move(scan))) {}
+KvRocksdb::~KvRocksdb() = default;
+
+std::unique_ptr<KvRocksdb> KvRocksdb::forAnotherThread() const {
+    return std::unique_ptr<KvRocksdb>(new KvRocksdb(database_, scan_->forAnotherThread()));
+}
 
 rocksdb::ReadOptions KvRocksdb::readOptions() const {
     rocksdb::ReadOptions options;
@@ -147,18 +169,23 @@ bool KvRocksdb::give(rocksdb::WriteBatch& all, std::span<const RowView> rows) {
     }
     rocksdb::WriteOptions options;
     options.disableWAL = true;
+    // Writers that meet in RocksDB get one hint for each batch instead of one for each table. It cannot serve range tombstones,
+    // too.
+    options.memtable_insert_hint_per_batch = database_->options.several_writers && !all.HasDeleteRange();
+    // The bytes count before they are written, because all threads may have passed full() together.
+    refusedForRoom_ = waitsForRoom() && database_->written.fetch_add(all.GetDataSize()) >= database_->options.memtable_bytes / 2;
+    if (refusedForRoom_) return false;
     const rocksdb::Status s = db_->Write(options, &all);
-    if (files_->waiting()) written_ += all.GetDataSize();
     if (!s.ok()) trouble_ = s.ToString();
     return s.ok();
 }
 
-bool KvRocksdb::waitsForRoom() const { return files_->waiting(); }
+bool KvRocksdb::waitsForRoom() const { return database_->files.waiting(); }
 
 // One memtable may be switched meanwhile; with the next ones RocksDB would let the writer wait.
 bool KvRocksdb::full() const {
-    if (!files_->waiting()) written_ = 0;
-    return written_ >= memtableBytes_ / 2;
+    if (database_->written != 0 && !waitsForRoom()) database_->written = 0;
+    return database_->written >= database_->options.memtable_bytes / 2;
 }
 
 bool KvRocksdb::flush() {
@@ -178,9 +205,8 @@ bool KvRocksdb::compact(std::string_view from, std::string_view to) {
 
 class KvRocksdb::Prefetcher final : public Reader {
 public:
-    explicit Prefetcher(rocksdb::DB& db) : db_(db) {}
+    explicit Prefetcher(rocksdb::DB& db) : db_(db) { prepareThread(); }
     std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
-        rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
         const rocksdb::Status s = db_.Get({}, slice(key), &room);
         if (s.ok()) return room;
         if (!s.IsNotFound()) fail();

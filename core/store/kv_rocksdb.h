@@ -22,10 +22,11 @@ namespace skua::store {
 struct RocksdbOptions {
     std::size_t memtable_bytes = 32u << 20;
     std::size_t cache_bytes = 64u << 20;
+    u64 open_files = 512;
+    bool several_writers = false; // forAnotherThread() will be used
 };
 
 class RocksdbScan;
-class RoomFiles;
 
 class KvRocksdb final : public Kv {
 public:
@@ -33,6 +34,10 @@ public:
     // damaged, and nothing was changed.
     static Result<std::unique_ptr<KvRocksdb>> open(const std::string& dir, RocksdbOptions options = {});
     ~KvRocksdb() override;
+    // The same database, for a thread that reads and writes beside the others. No two of them may use the same keys.
+    std::unique_ptr<KvRocksdb> forAnotherThread() const;
+    // Stops RocksDB from counting every comparison of keys on this thread.
+    static void prepareThread();
 
     std::optional<std::string_view> find(std::string_view key, std::string& room) const override;
     void walk(std::string_view from, std::string_view to, const Visit& visit) const override;
@@ -56,20 +61,19 @@ public:
     std::string trouble() const { return trouble_; }
 
 private:
+    struct Database;
     class Snapshot;
     class Prefetcher;
     rocksdb::ReadOptions readOptions() const;
     void noteFailure(const rocksdb::Status& status) const;
-    KvRocksdb();
+    KvRocksdb(std::shared_ptr<Database> database, RocksdbScan scan);
     bool give(rocksdb::WriteBatch& all, std::span<const RowView> rows);
     mutable std::string trouble_;
     bool refusedForRoom_ = false, cachedOnly_ = false;
     mutable bool missed_ = false;
-    std::unique_ptr<RoomFiles> files_; // outlives db_
-    std::unique_ptr<rocksdb::DB> db_;
-    std::unique_ptr<RocksdbScan> scan_; // of db_
-    std::size_t memtableBytes_ = 0;
-    mutable std::size_t written_ = 0; // since it waits for room
+    const std::shared_ptr<Database> database_;
+    rocksdb::DB* const db_;
+    const std::unique_ptr<RocksdbScan> scan_;
 };
 
 } // namespace skua::store

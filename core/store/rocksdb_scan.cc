@@ -38,17 +38,26 @@ public:
 
 std::shared_ptr<rocksdb::Statistics> RocksdbScan::missCounter() { return std::make_shared<MissCounter>(); }
 
+RocksdbScan RocksdbScan::forAnotherThread() const {
+    RocksdbScan other(db_);
+    other.newest_ = newest_;
+    return other;
+}
+
 void RocksdbScan::lookAtFiles() {
     const auto now = [&] {
         u64 state = 0;
         db_.GetIntProperty(rocksdb::DB::Properties::kCurrentSuperVersionNumber, &state);
         return state;
     };
+    const std::lock_guard locked(newest_->lock);
+    files_ = newest_->files;
+    if (files_.state == now()) return;
     std::vector<rocksdb::LiveFileMetaData> files;
-    for (state_ = now();; state_ = now()) {
+    for (files_.state = now();; files_.state = now()) {
         files.clear();
         db_.GetLiveFilesMetaData(&files);
-        if (state_ == now()) break;
+        if (files_.state == now()) break;
     }
     std::map<int, std::vector<std::string>> levels;
     for (const auto& file : files)
@@ -59,7 +68,8 @@ void RocksdbScan::lookAtFiles() {
         starts.insert(starts.end(), level.begin() + 1, level.end());
     }
     std::sort(starts.begin(), starts.end());
-    starts_ = std::make_shared<const std::vector<std::string>>(std::move(starts));
+    files_.starts = std::make_shared<const std::vector<std::string>>(std::move(starts));
+    newest_->files = files_;
 }
 
 rocksdb::Status RocksdbScan::scan(rocksdb::ReadOptions options, std::string_view from, std::string_view to, const Visit& visit) {
@@ -74,11 +84,11 @@ rocksdb::Status RocksdbScan::walk(rocksdb::ReadOptions options, std::string_view
     const rocksdb::Slice end = slice(to);
     if (!to.empty()) options.iterate_upper_bound = &end;
     std::unique_ptr<rocksdb::Iterator> it(db_.NewIterator(options));
-    while (stateOf(*it) != state_) {
+    while (stateOf(*it) != files_.state) {
         lookAtFiles();
-        if (stateOf(*it) != state_) it.reset(db_.NewIterator(options)); // they have changed meanwhile
+        if (stateOf(*it) != files_.state) it.reset(db_.NewIterator(options)); // they have changed meanwhile
     }
-    const auto starts = starts_;
+    const auto starts = files_.starts;
     const u64 writes = writes_; // the iterator does not see later ones
     std::string gap(from);      // no row lies between this key and the iterator
     bool is_long = false;

@@ -15,6 +15,7 @@
 
 #include <rocksdb/db.h>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 #include "core/store/erased_ranges.h"
@@ -25,6 +26,8 @@ namespace skua::store {
 class RocksdbScan {
 public:
     explicit RocksdbScan(rocksdb::DB& db) : db_(db) {}
+    // Returns one for another thread. They share the list of files, which is costly to make for a large database.
+    RocksdbScan forAnotherThread() const;
     // For Options::statistics of a database that is scanned with kBlockCacheTier.
     static std::shared_ptr<rocksdb::Statistics> missCounter();
     // As Reader::scan(). Incomplete: `options` allow no disk reads, and the rows are not in the cache.
@@ -38,11 +41,20 @@ private:
     rocksdb::Status walk(rocksdb::ReadOptions options, std::string_view from, std::string_view to, const Visit& visit);
     void lookAtFiles();
 
-    rocksdb::DB& db_;
     // First keys of files that a scan could go on into from the one before, ascending; and of which state of the files.
-    std::shared_ptr<const std::vector<std::string>> starts_; // a scan within a scan may find others
-    u64 state_ = 0;
-    ErasedRanges erased_; // of the rows as they are now, so not for snapshots
+    struct Files {
+        std::shared_ptr<const std::vector<std::string>> starts; // a scan within a scan may find others
+        u64 state = 0;
+    };
+    struct Newest {
+        std::mutex lock;
+        Files files;
+    };
+
+    rocksdb::DB& db_;
+    Files files_;
+    std::shared_ptr<Newest> newest_ = std::make_shared<Newest>(); // of all threads
+    ErasedRanges erased_;                                         // of the rows as they are now, so not for snapshots
     u64 writes_ = 0;
 };
 

@@ -9,6 +9,11 @@
 
 namespace skua::raft {
 
+namespace {
+// A turn ends when its answers are large. To learn their size, it runs the queued reads whenever one loop has so many.
+constexpr std::size_t kQueuedReads = 16;
+} // namespace
+
 Replica* Server::replicaOf(GroupId id) {
     if (Replica* there = find(id)) return there;
     if (groups_.size() >= kMaxGroups) return nullptr;
@@ -52,19 +57,20 @@ std::string Server::firstTrouble() const {
 // Groups that have only flushed rows, and nothing in the log any more.
 void Server::discover() {
     std::set<GroupId> known;
+    const store::Kv& rows = shared_.loops.mainRows();
     const auto note = [&](std::string_view key, std::string_view) {
         GroupId id;
         if (key.size() >= 4 && wire::decodeKey(key.substr(0, 4), id)) known.insert(id);
         return false;
     };
-    shared_.kv.walk({}, {}, note);
+    rows.walk({}, {}, note);
     for (std::string from; !known.empty();) { // hop from group to group
         const std::string after = wire::afterPrefix(prefixOf(*known.rbegin()));
         if (after == from || after.empty()) break;
         from = after;
-        shared_.kv.walk(from, {}, note);
+        rows.walk(from, {}, note);
     }
-    shared_.kv.forgive(); // each group is read for itself
+    rows.forgive(); // each group is read for itself
     for (const GroupId id : known) (void)replicaOf(id);
 }
 
@@ -124,9 +130,15 @@ void Server::lookAtArrived(Moment now, Effects& out) {
     if (admission.empty()) return;
     admission.beginTurn();
     const std::size_t before = shared_.replies.bytes();
+    std::vector<std::size_t> queued(shared_.loops.count()); // reads
     while (auto asked = admission.next(shared_.replies.bytes() - before, shared_.load.hold())) {
         shared_.load.look(asked->lane);
+        const Replica* g = shared_.loops.several() ? find(asked->request.group) : nullptr;
+        const std::size_t had = g ? g->queuedReads() : 0;
         request(now, asked->token, asked->from_server, std::move(asked->request), out, std::move(asked->also));
+        if (!g || g->queuedReads() <= had || ++queued[loopOf(g->id())] < kQueuedReads) continue;
+        readOnLoops(now, out);
+        std::ranges::fill(queued, 0);
     }
     shared_.load.look(Admission::Lane::kSteps);
 }
@@ -210,23 +222,49 @@ std::vector<std::string> Server::troubles() const {
 
 // --- turns --------------------------------------------------------------------------------------------------------
 
+void Server::applyOnLoops(Moment now, Effects& out) {
+    while (!shared_.applying.empty()) {
+        const std::vector<Replica*> due = std::exchange(shared_.applying, {});
+        std::vector<GroupLoops::Work> work;
+        for (Replica* g : due) work.push_back(g->entriesToApply());
+        shared_.loops.spread(work);
+        for (Replica* g : due) g->entriesApplied(now, out);
+    }
+}
+
+void Server::readOnLoops(Moment now, Effects& out) {
+    if (shared_.querying.empty()) return;
+    const std::vector<Replica*> due = std::exchange(shared_.querying, {});
+    std::vector<GroupLoops::Work> work;
+    for (Replica* g : due) work.push_back(g->readsToAnswer(now));
+    shared_.loops.spread(work);
+    for (Replica* g : due) g->readsAnswered(now, out);
+}
+
 void Server::lookAtTouched(Moment now, Effects& out) {
     for (Replica* g : std::exchange(shared_.touched, {})) g->rowsTouched(now, out);
 }
 
 void Server::catchUp(Moment now, Effects& out) {
     for (Replica* g : std::exchange(shared_.behind, {})) g->catchUp(now, out);
+    applyOnLoops(now, out);
     lookAtTouched(now, out);
 }
 
 void Server::durable(Moment now, u64 write, Effects& out) {
     for (const auto& [id, number] : shared_.log.durable(write))
         if (Replica* g = find(id)) g->durable(now, number, out);
+    applyOnLoops(now, out);
     lookAtTouched(now, out);
 }
 
 void Server::flush(Moment now, Effects& out, u64 most_writes) {
+    if (!shared_.applying.empty()) { // what the frames of this turn have committed
+        applyOnLoops(now, out);
+        lookAtTouched(now, out);
+    }
     lookAtArrived(now, out);
+    readOnLoops(now, out);
     for (Replica* g : std::exchange(shared_.active, {})) g->endTurn(now, out);
     if (shared_.kept > shared_.options.keep_total_bytes) keepWithinTotal(now, out);
     if (const u64 write = shared_.log.next(most_writes, out.log); write != 0) {
@@ -375,7 +413,7 @@ void Server::snapshotMessage(Moment now, SnapshotMessage& m, Effects& out) {
         const auto stream = shared_.sender.asked(now, m, *ask, shared_.frames);
         if (stream == RowsSender::Stream::kEnded && g) (void)g->step(now, SnapshotEnded{m.from}, out);
         if (stream == RowsSender::Stream::kUnreadable) { // another member offers its rows to who asks
-            shared_.kv.fail();
+            g->kv().fail();
             (void)g->readFailed(now, out);
         }
         return;
@@ -437,8 +475,8 @@ std::vector<GroupSummary> Server::summaries() const {
         if (!g->leading()) continue;
         GroupSummary summary{.group = id, .level = g->rows().level()};
         g->rows().machine().summarize(g->rows().reader(), summary);
-        if (!shared_.kv.failed()) all.push_back(std::move(summary));
-        shared_.kv.forgive(); // the next request that needs these rows deals with it
+        if (!g->kv().failed()) all.push_back(std::move(summary));
+        g->kv().forgive(); // the next request that needs these rows deals with it
     }
     return all;
 }

@@ -8,6 +8,7 @@
 // applied again once it is known to be committed.
 //
 //   replica.h   one group: its log (group.h), rows (replica_rows.h), requests (requests.h) and time (group_clock.h)
+//   group_loops.h   the event loops on which groups apply entries and answer reads
 //   shared.h    what the groups share: log writes, frames to other hosts, snapshots, clocks, admission
 //
 // Thread-safety: none; no clock, socket or disk but the Kv's memory.
@@ -45,6 +46,9 @@ public:
         : factory_(std::move(factory)), shared_(kv, std::move(options)) {}
     Server(store::Kv& kv, Factory factory, u64 seed) : Server(kv, std::move(factory), ServerOptions{.seed = seed, .clock = {}}) {}
     Server(const Server&) = delete;
+
+    std::size_t loopOf(GroupId group) { return shared_.loops.loopOf(group); }
+    store::Kv& rowsOf(GroupId group) { return shared_.loops.rowsOf(group); }
 
     // --- start: every record that the log has, in order, then begin() ------------------------------------
     void recover(RecordKind kind, GroupId group, std::string_view payload);
@@ -97,7 +101,7 @@ public:
     bool behind() const { return !shared_.behind.empty(); }
     void catchUp(Moment now, Effects& out);
     // Requests wait that the next turn may look at: it should come soon.
-    bool wantsTurn() const { return admission().wantsTurn(shared_.load.hold()); }
+    bool wantsTurn() const { return admission().wantsTurn(shared_.load.hold()) || !shared_.applying.empty(); }
     const Admission& admission() const { return shared_.replies.admission(); }
     // Looks at what has arrived. Gives what was gathered to the log as one write, unless `most_writes` are under way, and what
     // there is for other hosts, a frame each.
@@ -144,6 +148,8 @@ private:
     Replica* replicaOf(GroupId id); // made if need be; null: not a group of this host
     Replica* find(GroupId id) const;
     void lookAtArrived(Moment now, Effects& out);
+    void applyOnLoops(Moment now, Effects& out);
+    void readOnLoops(Moment now, Effects& out);
     void lookAtTouched(Moment now, Effects& out);
     void keepWithinTotal(Moment now, Effects& out);
     void beat(Moment now);

@@ -14,6 +14,7 @@
 #include "core/base/config.h"
 #include "core/base/durable.h"
 #include "core/base/log.h"
+#include "core/base/machine.h"
 #include "core/base/version.h"
 #include "core/data/summed_file.h"
 #include "core/net/address.h"
@@ -23,6 +24,7 @@
 #include "raft/log/log_rest.h"
 #include "raft/process/cache_size.h"
 #include "raft/process/cluster_level.h"
+#include "raft/process/host_rows.h"
 #include "raft/process/map_file.h"
 #include "raft/process/observed.h"
 #include "raft/process/presence.h"
@@ -64,10 +66,11 @@ constexpr u64 kAskNs = 500 * kMillisecond;
 class Shell final : net::Handler, Guest {
 public:
     Shell(Ring& ring, const HostOptions& options, HostRole role, net::Keys keys, DataDir dir, Directory::Addresses registry,
-          u64 cache_bytes)
+          u64 cache_bytes, unsigned loops)
         : ring_(ring),
           options_(options),
           cacheBytes_(cache_bytes),
+          loops_(loops),
           role_(std::move(role)),
           keys_(std::move(keys)),
           dir_(std::move(dir)),
@@ -95,9 +98,9 @@ public:
     }
 
     Result<> open() {
-        TRY(kv_, store::KvRocksdb::open(dir_.rowsPath(), {.cache_bytes = cacheBytes_}));
+        TRY(rows_, HostRows::open(ring_, dir_.rowsPath(), cacheBytes_, loops_));
+        kv_ = &rows_->database();
         upkeep_ = std::make_unique<RowsUpkeep>(ring_, *kv_);
-        rows_ = std::make_unique<store::RowBuffer>(*kv_);
         const net::Keys keys = keys_;
         auto machine = role_.machine;
         ServerOptions own;
@@ -108,11 +111,12 @@ public:
         own.backlog_file = backlogFilesIn(dir_.path(), kBacklogBytes, [this] { return room_.tight(); });
         own.fetches = true;
         own.clock = [this] { return ring_.now(); };
+        own.loops = rows_->ofOtherLoops();
         server_ = std::make_unique<Server>(
-            *rows_,
+            rows_->ofMainLoop(),
             [this, machine, keys](GroupId g) {
                 auto made = machine(g, keys);
-                if (auto* backed = dynamic_cast<BackedUp*>(made.get())) backed->readFrom(*rows_);
+                if (auto* backed = dynamic_cast<BackedUp*>(made.get())) backed->readFrom(server_->rowsOf(g));
                 return made;
             },
             std::move(own));
@@ -136,9 +140,8 @@ public:
             if (server_->othersHaveAll()) {
                 log_.reset();
                 server_.reset();
-                rows_.reset();
                 upkeep_.reset();
-                kv_.reset();
+                rows_.reset();
                 TRY_OK(dir_.giveUp(registryNow()));
                 TRY_OK(dir_.setAside());
                 log::warn("set aside in {}/suspect; beginning anew, all data is copied from the other members", dir_.path());
@@ -188,6 +191,7 @@ public:
         if (role_.role == registry::ServerRole::kRegistry) ring_.spawn(peers_.find());
         log::info("listening name={} address={} {}", options_.name, told_.text, versionText());
         log::info("caches rows mib={}", cacheBytes_ >> 20);
+        if (role_.role == registry::ServerRole::kShard) log::info("spreads its groups loops={}", loops_);
     }
 
 private:
@@ -407,14 +411,14 @@ private:
     }
     // Without rows there is no answer to give. A restart replays what was applied.
     [[noreturn]] void endForRows() {
-        log::error("rows cannot be written, ending dir={} why=\"{}\"", dir_.rowsPath(), kv_->trouble());
+        log::error("rows cannot be written, ending dir={} why=\"{}\"", dir_.rowsPath(), rows_->trouble());
         ::_exit(1);
     }
     // What was applied goes down to RocksDB. False: it has no room just now.
-    bool settle() {
-        if (rows_->settle()) return true;
-        if (rows_->refusedForRoom()) return false;
-        endForRows();
+    bool settle() { return wentDown(rows_->settle()); }
+    bool wentDown(HostRows::Settled settled) {
+        if (settled == HostRows::Settled::kRefused) endForRows();
+        return settled == HostRows::Settled::kYes;
     }
     Task<> flushFor(u64 number) {
         while (!settle()) {
@@ -433,7 +437,7 @@ private:
         co_return Ok{};
     }
     Task<> fetch(Effects::Fetch fetch) {
-        if (fetch.recent) (void)settle();
+        if (fetch.recent) (void)wentDown(rows_->settle(server_->loopOf(fetch.group)));
         co_await upkeep_->fetch(std::move(fetch.job), fetch.recent);
         server_->fetched(now(), fetch.group, fetch.number, effects_);
         ring_.prepareSoon(*this);
@@ -581,6 +585,7 @@ private:
     Ring& ring_;
     const HostOptions options_;
     const u64 cacheBytes_;
+    const unsigned loops_;
     HostRole role_;
     net::Keys keys_;
     DataDir dir_;
@@ -597,8 +602,8 @@ private:
     Presence presence_;
     ClusterLevel level_;
     MapFile map_;
-    std::unique_ptr<store::KvRocksdb> kv_;
-    std::unique_ptr<store::RowBuffer> rows_; // over kv_
+    std::unique_ptr<HostRows> rows_;
+    store::KvRocksdb* kv_ = nullptr; // of rows_
     std::unique_ptr<RowsUpkeep> upkeep_;
     std::unique_ptr<Server> server_;
     std::unique_ptr<SegmentLog> log_;
@@ -656,6 +661,8 @@ int runHost(const HostOptions& options, HostRole role) {
     if (auto fine = net::checkRegistry(options.common.registry, *config); !fine) return fail(fine.error().detail);
     const auto cache = cacheBytes(options.cache_mib, *config, role.role, usableMemory());
     if (!cache) return fail(cache.error().detail), 2;
+    const auto loops = loopCount(options.loops, *config, usableProcessors());
+    if (!loops) return fail(loops.error().detail), 2;
     auto key = config->clusterKey();
     if (!key) return fail(key.error().detail);
     auto keys = net::Keys::load(*key);
@@ -677,7 +684,7 @@ int runHost(const HostOptions& options, HostRole role) {
         if (!addresses) return {};
         return *addresses;
     };
-    auto shell = std::make_unique<Shell>(*ring, options, std::move(role), *keys, std::move(*dir), registry, *cache);
+    auto shell = std::make_unique<Shell>(*ring, options, std::move(role), *keys, std::move(*dir), registry, *cache, *loops);
     if (auto opened = shell->open(); !opened) return fail(opened.error().message());
     shell->start();
     ring->spawn(endOnSignal(signals));

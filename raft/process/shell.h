@@ -14,8 +14,6 @@
 #include "core/base/flags.h"
 #include "core/net/pool.h"
 #include "core/net/server.h"
-#include "core/store/kv_rocksdb.h"
-#include "core/store/row_buffer.h"
 #include "raft/host/server.h"
 #include "raft/log/segment_log.h"
 #include "raft/process/data_dir.h"
@@ -49,6 +47,7 @@ struct HostOptions {
     std::string address_file; // written once listening: the first address
     std::string cache_mib;    // --cache-mib (cache_size.h)
     std::string monitor;      // --monitor (core/net/monitor.h)
+    u64 loops = 1;            // --loops (group_loops.h); 0: as configured, or by the machine
     u64 segment_bytes = 64u << 20;
 };
 // Adds the options that every host has.

@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <algorithm>
-#include <ranges>
 #include "core/base/log.h"
 #include "core/base/probe.h"
 #include "raft/replica/backup.h"
@@ -24,7 +23,6 @@ bool renumbered(const std::vector<Member>& known, const std::vector<Member>& tol
                });
     });
 }
-constexpr std::size_t kFetchedTogether = 64;  // entries
 constexpr u64 kHandOverAgainNs = 1 * kSecond; // after a transfer that did not work
 constexpr const char* kAloneUnreadable = "its rows cannot be read, and the group has no other member; check the disk";
 } // namespace
@@ -34,13 +32,14 @@ constexpr const char* kAloneUnreadable = "its rows cannot be read, and the group
 Replica::Replica(GroupId id, std::unique_ptr<StateMachine> machine, Shared& shared)
     : id_(id),
       shared_(shared),
-      rows_(shared.kv, id, std::move(machine)),
+      kv_(shared.loops.rowsOf(id)),
+      rows_(kv_, id, std::move(machine)),
       requests_(*this, shared),
       fetches_(id),
       clock_(shared.hosts, rows_),
       past_(id) {
-    if (shared_.kv.failed()) { // how far the rows are is not known, so nothing may be applied to them
-        shared_.kv.forgive();
+    if (kv_.failed()) { // how far the rows are is not known, so nothing may be applied to them
+        kv_.forgive();
         trouble_ = "the row that says what was applied cannot be read; check the disk";
     }
     shutOut_.insert(rows_.applied().shut_out.begin(), rows_.applied().shut_out.end());
@@ -74,8 +73,8 @@ std::size_t Replica::voters() const {
 
 void Replica::begin(Moment now, bool mended, Effects& out) {
     const bool nothing =
-        rows_.applied().index.value == 0 && past_.empty() && !InstallingRow::has(rows_.reader(), {}) && !shared_.kv.failed();
-    shared_.kv.forgive(); // reopen() reads it again
+        rows_.applied().index.value == 0 && past_.empty() && !InstallingRow::has(rows_.reader(), {}) && !kv_.failed();
+    kv_.forgive(); // reopen() reads it again
     if (!trouble_.empty() || nothing || !reopen(now, {}) || !group_) return;
     if (mended && alone()) (void)step(now, Recover{}, out);
     else if (group_->wakeAt() <= now.monotonic) (void)step(now, Tick{}, out);
@@ -110,8 +109,8 @@ bool Replica::reopen(Moment now, const Member& told) {
         PROBE("a learner is told who it is after a restart");
         self = told;
     }
-    const bool needs_rows = InstallingRow::has(rows_.reader(), {}) || shared_.kv.failed();
-    shared_.kv.forgive();
+    const bool needs_rows = InstallingRow::has(rows_.reader(), {}) || kv_.failed();
+    kv_.forgive();
     open(now, self, std::move(log), rows, needs_rows);
     if (!needs_rows || !alone()) return true;
     stop(kAloneUnreadable, nullptr);
@@ -296,33 +295,65 @@ void Replica::touch() {
     if (!std::exchange(touched_, true)) shared_.touched.push_back(this);
 }
 
-// In order. What the rows do not take for lack of room waits, and so does all behind it.
 void Replica::applyDue(Moment now, Effects& out) {
-    while (!unapplied_.empty() && !shared_.kv.full() && applyWaits_ == 0) {
-        if (!apply(now, unapplied_.front(), out)) break;
+    if (shared_.loops.several()) {
+        if (!std::exchange(applying_, true)) shared_.applying.push_back(this);
+        return;
+    }
+    applyToRows();
+    takeOutcomes(now, out);
+}
+
+GroupLoops::Work Replica::entriesToApply() {
+    return {id_, applyWaits_ == 0 ? unapplied_.size() : 0, [this] { applyToRows(); }};
+}
+
+void Replica::entriesApplied(Moment now, Effects& out) {
+    applying_ = false;
+    takeOutcomes(now, out);
+    tellGroupOfRows(now, out);
+}
+
+// In order. What the rows do not take for lack of room waits, and so does all behind it. This may run on the group's loop.
+void Replica::applyToRows() {
+    for (const Entry& entry : unapplied_) {
+        if (kv_.full() || applyWaits_ != 0) break;
+        ReplicaRows::Effect effect;
+        outcomes_.next = rows_.apply(entry, effect, shared_.options.fetches && !fetches_.covered(entry.index));
+        if (outcomes_.next != ReplicaRows::Done::kYes) break;
+        outcomes_.effects.push_back(std::move(effect));
+    }
+    outcomes_.unread = kv_.failed();
+    kv_.forgive(); // the next group of this loop is judged for itself
+}
+
+void Replica::takeOutcomes(Moment now, Effects& out) {
+    const Outcomes outcomes = std::exchange(outcomes_, {});
+    for (const ReplicaRows::Effect& effect : outcomes.effects) {
+        const Entry& entry = unapplied_.front();
+        if (entry.kind == EntryKind::kMembers) shutOut_.insert(rows_.applied().shut_out.begin(), rows_.applied().shut_out.end());
+        touch();
+        shared_.load.applied(proposed_, entry.index);
+        if (entry.kind == EntryKind::kFormat)
+            for (const u64 token : std::exchange(formats_, {})) out.host_replies.push_back({token, effect.formatted});
+        requests_.applied(entry, effect.outcome, out);
         unapplied_.pop_front();
     }
+    if (outcomes.next == ReplicaRows::Done::kCold) applyWaits_ = fetches_.beginFor(now.monotonic, unapplied_, rows_, out);
+    if (outcomes.next == ReplicaRows::Done::kRefused) rowsRefused(out);
+    if (outcomes.unread) kv_.fail();
     if (readFailed(now, out) && group_ && !group_->needsRows()) stop(kAloneUnreadable, &out); // it is alone
 }
 
 void Replica::resumeApplying(Moment now, Effects& out) {
     applyDue(now, out);
+    tellGroupOfRows(now, out);
+}
+
+void Replica::tellGroupOfRows(Moment now, Effects& out) {
     if (!group_) return;
     roleOf(now, out);
     (void)step(now, RowsApplied{rows_.applied().index}, out);
-}
-
-// The entries behind the first are likely to miss the cache, too.
-void Replica::fetchUnapplied(Moment now, Effects& out) {
-    PROBE("an entry waits until its rows are in the cache");
-    std::vector<StateMachine::Prefetch> jobs;
-    for (const Entry& entry : unapplied_ | std::views::take(kFetchedTogether)) {
-        fetchedUpTo_ = entry.index;
-        if (entry.kind != EntryKind::kCommand || !rows_.machine().waitsForRows(entry.payload.value)) continue;
-        const Command command{entry.client, entry.request, entry.server, entry.own, entry.payload.value};
-        jobs.push_back(rows_.machine().prefetch({entry.wall, entry.age, true, rows_.level()}, command));
-    }
-    applyWaits_ = fetches_.begin(now.monotonic, std::move(jobs), true, out);
 }
 
 void Replica::fetched(Moment now, u64 number, Effects& out) {
@@ -332,19 +363,13 @@ void Replica::fetched(Moment now, u64 number, Effects& out) {
     if (group_) resumeApplying(now, out);
 }
 
-bool Replica::apply(Moment now, const Entry& entry, Effects& out) {
-    ReplicaRows::Effect effect;
-    const auto done = rows_.apply(entry, effect, shared_.options.fetches && entry.index > fetchedUpTo_);
-    if (done == ReplicaRows::Done::kCold) fetchUnapplied(now, out);
-    if (done == ReplicaRows::Done::kRefused) rowsRefused(out);
-    if (done != ReplicaRows::Done::kYes) return false;
-    if (entry.kind == EntryKind::kMembers) shutOut_.insert(rows_.applied().shut_out.begin(), rows_.applied().shut_out.end());
-    touch();
-    shared_.load.applied(proposed_, entry.index);
-    if (entry.kind == EntryKind::kFormat)
-        for (const u64 token : std::exchange(formats_, {})) out.host_replies.push_back({token, effect.formatted});
-    requests_.applied(entry, effect.outcome, out);
-    return true;
+void Replica::readsAnswered(Moment now, Effects& out) {
+    requests_.readsAnswered(now, out);
+    tellNews(now, out);
+}
+
+void Replica::tellNews(Moment now, Effects& out) {
+    if (leading_ && rows_.machine().hasNews()) requests_.retryReads(now, out);
 }
 
 void Replica::rowsTouched(Moment now, Effects& out) {
@@ -433,11 +458,11 @@ void Replica::lookAtHost(Moment now, Effects& out) {
         // Perhaps all copies failed at once, for a while, and nobody has rows to offer.
         lostAt_ = now.monotonic;
         const bool replaced = shared_.receiver.has(id_) || InstallingRow::has(rows_.reader(), {});
-        if (shared_.kv.failed()) shared_.kv.forgive();
+        if (kv_.failed()) kv_.forgive();
         else if (!replaced) (void)step(now, RowsTriedAgain{rows_.applied().index}, out);
         if (!group_) return;
     }
-    if (!unapplied_.empty() && !shared_.kv.full()) resumeApplying(now, out);
+    if (!unapplied_.empty() && !kv_.full()) resumeApplying(now, out);
     if (!group_) return;
     const bool unfit = shared_.low || shared_.hosts.clockIsWrong() || fetches_.hang(now.monotonic);
     const Member to = unfit ? successor(*group_, shared_.hosts, now.monotonic) : Member{};
@@ -491,7 +516,7 @@ Error Replica::recover(Moment now, bool check, Effects& out) {
 
 bool Replica::current() const {
     if (!group_ || group_->needsRows() || rows_.applied().index == Index{}) return false;
-    return leading_ || (group_->role() == Group::Role::kFollower && group_->leader().store != 0 && !shared_.kv.full());
+    return leading_ || (group_->role() == Group::Role::kFollower && group_->leader().store != 0 && !kv_.full());
 }
 
 GroupStatus Replica::status(Moment now) const {
@@ -522,8 +547,8 @@ bool Replica::alone() const {
 }
 
 bool Replica::readFailed(Moment now, Effects& out) {
-    if (!shared_.kv.failed()) return false;
-    shared_.kv.forgive(); // the rows of other groups are judged for themselves
+    if (!kv_.failed()) return false;
+    kv_.forgive(); // the rows of other groups are judged for themselves
     if (group_ && !alone()) loseRows(now, out);
     return true;
 }
@@ -588,8 +613,8 @@ void Replica::freeIfLeft(Moment now, const Members& mapped, Index configuration,
     leftAt_.reset();
     bool any = false;
     rows_.reader().scan(std::string(1, kFirstMachineRow), {}, [&](std::string_view, std::string_view) { return !(any = true); });
-    any = any || shared_.kv.failed();
-    shared_.kv.forgive();
+    any = any || kv_.failed();
+    kv_.forgive();
     if (!any) return;
     const RowsReceiver::Written marked = shared_.receiver.discard(id_, rows_.applied());
     if (marked == RowsReceiver::Written::kRefused) rowsRefused(out);
@@ -624,7 +649,7 @@ void Replica::offered(Moment now, const SnapshotMessage& m, const OfferRows& off
     take(now, effects, out);
     if (!group_) return;
     if (!install) return shared_.frames.say(SnapshotMessage{id_, m.to, m.from, m.number, AskRows{false, 0}});
-    if (shared_.kv.full()) return; // the sender gives up, and offers it again
+    if (kv_.full()) return; // the sender gives up, and offers it again
     switch (shared_.receiver.begin(now, m, rows_.applied(), std::move(applied), shared_.frames)) {
         case RowsReceiver::Written::kYes: break;
         case RowsReceiver::Written::kNoRoom: return;

@@ -44,6 +44,7 @@ public:
 
     GroupId id() const { return id_; }
     const ReplicaRows& rows() const { return rows_; }
+    store::Kv& kv() const { return kv_; }                     // of the group's loop
     const Group* group() const { return group_.get(); }       // null: not open yet, or down
     bool leading() const { return leading_; }                 // the group leads, and the machine was told so
     const std::string& trouble() const { return trouble_; }   // why it is down
@@ -75,6 +76,12 @@ public:
     // it.
     void lookAtHost(Moment now, Effects& out);
     void rowsTouched(Moment now, Effects& out); // Shared::touched
+    // Shared::applying and Shared::querying: the group's loop does the work, and then the main loop calls the other function.
+    GroupLoops::Work entriesToApply();
+    void entriesApplied(Moment now, Effects& out);
+    GroupLoops::Work readsToAnswer(Moment now) { return requests_.readsToAnswer(now); }
+    void readsAnswered(Moment now, Effects& out);
+    std::size_t queuedReads() const { return requests_.queuedReads(); }
     Fetches& fetches() { return fetches_; }
     void fetched(Moment now, u64 number, Effects& out);
     // The registry says that the group has these members since entry `configuration`. If we have not been one of them for
@@ -83,7 +90,7 @@ public:
 
     void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
         requests_.ask(now, token, from_server, std::move(request), std::move(also), out);
-        if (leading_ && rows_.machine().hasNews()) requests_.retryReads(now, out);
+        tellNews(now, out);
     }
     // Appends an entry if we lead. OutcomeUnknown: the replica went down meanwhile.
     Error propose(Moment now, Entry entry, Effects& out);
@@ -125,9 +132,11 @@ private:
     void noteKept();
     void touch();
     void applyDue(Moment now, Effects& out);
+    void applyToRows();
+    void takeOutcomes(Moment now, Effects& out);
     void resumeApplying(Moment now, Effects& out);
-    bool apply(Moment now, const Entry& entry, Effects& out);
-    void fetchUnapplied(Moment now, Effects& out);
+    void tellGroupOfRows(Moment now, Effects& out);
+    void tellNews(Moment now, Effects& out);
     void roleOf(Moment now, Effects& out);
     void stopLeading(const Error& why, Effects* out);
     void lead(Moment now, Effects& out);
@@ -138,6 +147,7 @@ private:
 
     const GroupId id_;
     Shared& shared_;
+    store::Kv& kv_;
     ReplicaRows rows_;
     Requests requests_;
     Fetches fetches_;
@@ -148,16 +158,21 @@ private:
     std::string trouble_;
     std::set<u64> shutOut_; // as Applied::shut_out, and of entries that are not applied yet
 
-    u64 durable_ = 0;                                        // of the group's writes
-    std::vector<GroupEffects::Send> held_;                   // messages that wait for a write
-    std::deque<Entry> unapplied_;                            // committed; the rows lack room, or are being fetched
-    LogLoad::OfGroup proposed_;                              // not applied yet
-    std::vector<u64> formats_;                               // tokens of those who wait for format()
-    std::size_t kept_ = 0;                                   // our part of Shared::kept
-    bool active_ = false, touched_ = false, behind_ = false; // listed in Shared
-    u64 applyWaits_ = 0;                                     // for this fetch
-    Index fetchedUpTo_;                                      // entries up to here may wait for the disk
-    std::optional<Monotonic> leftAt_;                        // since then, the group has gone on without us
+    u64 durable_ = 0;                      // of the group's writes
+    std::vector<GroupEffects::Send> held_; // messages that wait for a write
+    std::deque<Entry> unapplied_;          // committed; the rows lack room, or are being fetched
+    LogLoad::OfGroup proposed_;            // not applied yet
+    std::vector<u64> formats_;             // tokens of those who wait for format()
+    std::size_t kept_ = 0;                 // our part of Shared::kept
+    bool active_ = false, touched_ = false, behind_ = false, applying_ = false; // listed in Shared
+    u64 applyWaits_ = 0;                                                        // for this fetch
+    std::optional<Monotonic> leftAt_;                                           // since then, the group has gone on without us
+
+    struct Outcomes {                             // of applyToRows()
+        std::vector<ReplicaRows::Effect> effects; // of the first entries of unapplied_, which are in the rows
+        ReplicaRows::Done next = ReplicaRows::Done::kYes;
+        bool unread = false;
+    } outcomes_;
 
     bool leading_ = false; // in term `led_`
     Term led_;

@@ -59,15 +59,50 @@ void Requests::fetched(Moment now, u64 number, Effects& out) {
 }
 
 void Requests::askRead(Moment now, Asked asked, bool anywhere, Effects& out) {
+    Query query{std::move(asked), anywhere};
+    if (shared_.loops.several() && !anywhere && replica_.rows().machine().waitsForRows(query.asked.request.body.value)) {
+        if (!std::exchange(querying_, true)) shared_.querying.push_back(&replica_);
+        return queued_.push_back(std::move(query));
+    }
+    evaluate(replica_.timeOf(now), query);
+    finishQuery(now, std::move(query), out);
+}
+
+GroupLoops::Work Requests::readsToAnswer(Moment now) {
+    const auto job = [this, time = replica_.timeOf(now)] {
+        for (Query& query : queued_) evaluate(time, query);
+    };
+    return {replica_.id(), queued_.size(), job};
+}
+
+void Requests::readsAnswered(Moment now, Effects& out) {
+    querying_ = false;
+    for (Query& query : std::exchange(queued_, {})) { // A read that has failed ends the leadership.
+        if (replica_.leading()) finishQuery(now, std::move(query), out);
+        else shared_.replies.give(query.asked.token, query.asked.also, {}, kUnread, {}, out);
+    }
+}
+
+// This may run on the group's loop.
+void Requests::evaluate(Time time, Query& query) const {
     const ReplicaRows& rows = replica_.rows();
-    const bool cached_only = triesCache(asked);
+    store::Kv& kv = replica_.kv();
+    const bool cached_only = triesCache(query.asked);
+    if (cached_only) kv.beginCachedOnly();
+    query.answer = rows.machine().query(rows.reader(), time, query.asked.command(), shared_.reading >= kMaxParked);
+    query.cold = cached_only && kv.endCachedOnly();
+    query.unread = kv.failed();
+    kv.forgive();
+}
+
+void Requests::finishQuery(Moment now, Query query, Effects& out) {
+    Asked& asked = query.asked;
+    if (query.cold) return fetch(now, std::move(asked), false, out);
+    if (query.unread) replica_.kv().fail();
     const Command command = asked.command();
-    if (cached_only) shared_.kv.beginCachedOnly();
-    auto answer = rows.machine().query(rows.reader(), replica_.timeOf(now), command, shared_.reading >= kMaxParked);
-    if (cached_only && shared_.kv.endCachedOnly()) return fetch(now, std::move(asked), false, out);
     const Monotonic until{now.monotonic.value + kParkNs};
-    Read question{asked.token, std::move(asked.also), command, std::move(asked.request.body.value), until, {}, anywhere};
-    finishRead(now, std::move(question), std::move(answer), anywhere, out);
+    Read question{asked.token, std::move(asked.also), command, std::move(asked.request.body.value), until, {}, query.anywhere};
+    finishRead(now, std::move(question), std::move(query.answer), query.anywhere, out);
 }
 
 void Requests::ask(Moment now, Asked asked, Effects& out) {
@@ -156,9 +191,9 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
         return replies.give(token, told, Error(Code::NoSpace, why), {}, out);
     }
     const bool cached_only = triesCache(asked);
-    if (cached_only) shared_.kv.beginCachedOnly();
+    if (cached_only) replica_.kv().beginCachedOnly();
     auto admitted = machine.admit(rows, time, command);
-    if (cached_only && shared_.kv.endCachedOnly()) return fetch(now, std::move(asked), true, out);
+    if (cached_only && replica_.kv().endCachedOnly()) return fetch(now, std::move(asked), true, out);
     if (replica_.readFailed(now, out)) return refuse(kUnread);
     if (!admitted) return replies.give(token, told, admitted.error(), {}, out);
     Entry entry;
@@ -318,6 +353,7 @@ void Requests::end(const Error& why, Effects* out) {
     const auto waiting = std::exchange(waiting_, {});
     const auto confirming = std::exchange(confirming_, {});
     const auto cold = std::exchange(cold_, {});
+    const auto queued = std::exchange(queued_, {});
     for (const auto& [_, asked] : cold) shared_.reading -= 1 + asked.also.size();
     for (const auto& [_, question] : waiting) shared_.reading -= question.askers();
     for (const auto& [_, question] : confirming) shared_.reading -= question.askers();
@@ -325,6 +361,7 @@ void Requests::end(const Error& why, Effects* out) {
     for (const auto& [_, tokens] : commands) shared_.replies.lose(tokens, *out);
     for (const auto& [_, token] : others) shared_.replies.lose({token}, *out);
     for (const auto& [_, asked] : cold) shared_.replies.give(asked.token, asked.also, {}, why, {}, *out);
+    for (const Query& query : queued) shared_.replies.give(query.asked.token, query.asked.also, {}, why, {}, *out);
     for (const auto& [_, question] : waiting) give(question, {}, why, {}, *out);
     for (const auto& [_, question] : confirming) give(question, {}, why, {}, *out);
 }

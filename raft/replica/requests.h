@@ -18,6 +18,7 @@
 #include "raft/consensus/group_io.h"
 #include "raft/consensus/moment.h"
 #include "raft/host/effects.h"
+#include "raft/replica/group_loops.h"
 
 namespace skua::raft {
 
@@ -40,6 +41,10 @@ public:
     // `also`: tokens of other requests that ask for the very same.
     void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out);
     void fetched(Moment now, u64 number, Effects& out);
+    // With several loops, ask() queues the reads of rows until the host calls these two.
+    GroupLoops::Work readsToAnswer(Moment now);
+    void readsAnswered(Moment now, Effects& out);
+    std::size_t queuedReads() const { return queued_.size(); }
     // The entry is in the rows, with this outcome.
     void applied(const Entry& entry, const Outcome& outcome, Effects& out);
     // A majority has confirmed that we lead, or not (ReadIndex).
@@ -73,9 +78,17 @@ private:
         bool fetched = false;
         Command command() const { return {request.client, request.request, from_server, false, request.body.value}; }
     };
+    struct Query {
+        Asked asked;
+        bool anywhere = false;
+        std::optional<Answer> answer = {};
+        bool cold = false, unread = false;
+    };
     using Waiting = std::map<std::pair<Monotonic, u64>, Read>; // by `until` and token
     void ask(Moment now, Asked asked, Effects& out);
     void askRead(Moment now, Asked asked, bool anywhere, Effects& out);
+    void evaluate(Time time, Query& query) const;
+    void finishQuery(Moment now, Query query, Effects& out);
     bool triesCache(const Asked& asked) const;
     void fetch(Moment now, Asked asked, bool recent, Effects& out);
     void read(Moment now, Read question, bool confirmed, Effects& out);
@@ -94,6 +107,8 @@ private:
     Waiting waiting_;                            // the machine has no answer yet
     std::optional<Waiting::key_type> retryFrom_; // these have not been asked since the rows changed
     bool retryAgain_ = false;                    // the rows have changed once more
+    std::vector<Query> queued_;                  // for the group's loop
+    bool querying_ = false;                      // listed in Shared
     std::map<u64, Asked> cold_;                  // by the number of their fetch
     std::map<u64, Read> confirming_;             // without a lease; by token
 };

@@ -17,8 +17,9 @@ RowsReceiver::Written RowsReceiver::discard(GroupId group, const Applied& now_ap
     const std::string prefix = prefixOf(group);
     mark.put(prefix + kInstallingKey, wire::encode(Installing{number}));
     if (now_applied.index.value != 0) mark.put(prefix + kAppliedKey, wire::encode(now_applied));
-    if (kv_.replace(prefix, wire::afterPrefix(prefix), mark)) return Written::kYes;
-    return kv_.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
+    store::Kv& kv = loops_.rowsOf(group);
+    if (kv.replace(prefix, wire::afterPrefix(prefix), mark)) return Written::kYes;
+    return kv.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
 }
 
 RowsReceiver::Written RowsReceiver::begin(Moment now, const SnapshotMessage& m, const Applied& now_applied, Applied offered,
@@ -53,7 +54,8 @@ RowsReceiver::Written RowsReceiver::take(Moment now, const SnapshotMessage& m, R
         batch.erase(prefix + kInstallingKey);
     }
     const std::string done = part.rows.empty() ? in.done : part.rows.back().key.value + '\0';
-    if (!kv_.write(batch)) return kv_.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
+    store::Kv& kv = loops_.rowsOf(m.group);
+    if (!kv.write(batch)) return kv.refusedForRoom() ? Written::kNoRoom : Written::kRefused;
     in.part++;
     in.done = done;
     if (part.last) {

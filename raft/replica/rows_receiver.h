@@ -12,10 +12,10 @@
 #include <functional>
 #include <map>
 #include <vector>
-#include "core/store/kv.h"
 #include "raft/consensus/entry.h"
 #include "raft/consensus/moment.h"
 #include "raft/host/frames.h"
+#include "raft/replica/group_loops.h"
 
 namespace skua::raft {
 
@@ -23,7 +23,7 @@ inline constexpr u64 kAskAgainNs = 500 * kMillisecond;
 
 class RowsReceiver {
 public:
-    explicit RowsReceiver(store::Kv& kv) : kv_(kv) {}
+    explicit RowsReceiver(GroupLoops& loops) : loops_(loops) {}
 
     enum class Written : u8 {
         kYes,
@@ -61,7 +61,7 @@ private:
         Monotonic asked, heard;
         u64 flush = 0; // it waits for this flush
     };
-    store::Kv& kv_;
+    GroupLoops& loops_;
     std::map<GroupId, Installation> installing_;
     u64 lastFlush_ = 0;
 };

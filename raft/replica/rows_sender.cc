@@ -28,7 +28,7 @@ void RowsSender::offer(Moment now, Random& random, const MakeOffer& make, Frames
         s.to = to;
         s.cursor = prefixOf(group);
         s.begun = now.monotonic;
-        s.rows = kv_.snapshot();
+        s.rows = loops_.rowsOf(group).snapshot();
         frames.say(SnapshotMessage{group, offer->self, to, number, std::move(offer->rows)});
         sending_.emplace(number, std::move(s));
     }

@@ -11,9 +11,9 @@
 #include <optional>
 #include <vector>
 #include "core/base/random.h"
-#include "core/store/kv.h"
 #include "raft/consensus/moment.h"
 #include "raft/host/frames.h"
+#include "raft/replica/group_loops.h"
 
 namespace skua::raft {
 
@@ -23,7 +23,7 @@ inline constexpr u64 kOfferDeadNs = 2 * kSecond, kSnapshotDeadNs = 10 * kSecond;
 
 class RowsSender {
 public:
-    RowsSender(store::Kv& kv, std::size_t part_bytes) : kv_(kv), partBytes_(part_bytes) {}
+    RowsSender(GroupLoops& loops, std::size_t part_bytes) : loops_(loops), partBytes_(part_bytes) {}
 
     void want(GroupId group, const Member& to);
 
@@ -63,7 +63,7 @@ private:
     };
     RowsPart nextPart(Sending& s) const;
 
-    store::Kv& kv_;
+    GroupLoops& loops_;
     const std::size_t partBytes_;
     std::map<u64, Sending> sending_; // by number
     std::deque<std::pair<GroupId, Member>> wanted_;

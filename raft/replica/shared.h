@@ -12,6 +12,7 @@
 #include "raft/host/log_load.h"
 #include "raft/host/other_hosts.h"
 #include "raft/log/log_writes.h"
+#include "raft/replica/group_loops.h"
 #include "raft/replica/replies.h"
 #include "raft/replica/rows_receiver.h"
 #include "raft/replica/rows_sender.h"
@@ -35,24 +36,25 @@ struct ServerOptions {
     bool fetches = false; // the owner carries out Effects::fetches; otherwise a read waits for the disk
     // A lease is checked after a read was evaluated; none: at the turn's own time.
     std::function<Monotonic()> clock;
+    GroupLoops::Others loops = {};
 };
 
 class Replica;
 
 struct Shared {
     Shared(store::Kv& rows, ServerOptions o)
-        : kv(rows),
-          options(std::move(o)),
+        : options(std::move(o)),
+          loops(rows, options.loops),
           random(options.seed),
           replies(options.admission),
           beats(options.process),
-          sender(rows, options.part_bytes),
-          receiver(rows) {}
+          sender(loops, options.part_bytes),
+          receiver(loops) {}
 
     Monotonic clockNow(Moment now) const { return options.clock ? std::max(now.monotonic, options.clock()) : now.monotonic; }
 
-    store::Kv& kv;
     const ServerOptions options;
+    GroupLoops loops;
     Random random;
     Replies replies;
     LogLoad load;
@@ -72,6 +74,8 @@ struct Shared {
     std::size_t kept = 0;                        // memory of applied entries, of all groups
     // Replicas to be looked at, each once: their turn ends, their rows have changed, they have entries to apply.
     std::vector<Replica*> active, touched, behind;
+    // With several loops: those whose committed entries, or whose reads, wait to be spread over them.
+    std::vector<Replica*> applying, querying;
 };
 
 } // namespace skua::raft

@@ -36,7 +36,7 @@ class BackedUp final : public StateMachine {
 public:
     explicit BackedUp(BackupRole role) : role_(std::move(role)), machine_(role_.make()) {}
 
-    // All rows of the host: what takes them as they are at one moment.
+    // The Kv of the group's loop, which can take the rows as they are at one moment.
     void readFrom(const store::Kv& rows) { all_ = &rows; }
 
     Class classify(std::string_view body) const override;

@@ -43,7 +43,8 @@ struct Place {
 struct Step {
     u32 budget = 0; // rows that may still be looked at
     Unfinished unfinished;
-    std::string jump; // the visitor has seen to all rows up to this key
+    std::string jump;             // the visitor has seen to all rows up to this key
+    ContentId bare_from, bare_to; // contents from the first up to, but not including, the second have no spans
 
     bool spend() {
         if (budget == 0) return false;
@@ -130,10 +131,19 @@ void checkReplaced(const store::Reader& rows, ContentId content, const std::set<
     });
 }
 
+// A scan costs more than all else that a small file needs. So one scan stands for the following contents without spans, too.
+void noteNoSpans(const store::Reader& rows, ContentId content, Step& step) {
+    step.bare_from = content;
+    step.bare_to = {~u64{0}};
+    const auto first = [&](const SpanKey& key, const SpanRecord&) { return step.bare_to = key.content, false; };
+    SpanRows::scan(rows, SpanRows::All{}, first, SpanKey{content, 0});
+}
+
 // 4 and 10: its spans, their blocks, its on-service rows. False: not finished. Blocks that are referenced twice are found where
 // both spans are looked at in one step.
 bool checkContent(const store::Reader& rows, ContentId content, Step& step, Problems& out) {
     Unfinished& found = step.unfinished;
+    if (found.spans == 0 && step.bare_from <= content && content < step.bare_to) return true;
     std::set<BlockId> seen;
     ServiceCounts on;
     bool finished = true;
@@ -156,8 +166,9 @@ bool checkContent(const store::Reader& rows, ContentId content, Step& step, Prob
     for (const CountOn& before : found.on) on.add(BlockRef{{}, before.service, 0, false}, before.blocks);
     found.on.clear();
     for (const auto& [service, blocks] : on.all()) found.on.push_back({service, static_cast<u32>(blocks)});
-    checkReplaced(rows, content, seen, out);
+    if (!seen.empty()) checkReplaced(rows, content, seen, out);
     if (!finished) return false;
+    if (found.spans == 0) noteNoSpans(rows, content, step);
     for (const CountOn& there : found.on) {
         const auto row = OnServices::get(rows, {there.service, content});
         if (!row || row->blocks != there.blocks)

@@ -4,6 +4,7 @@
 #include "core/base/probe.h"
 #include "core/data/geometry.h"
 #include "raft/replica/backup.h"
+#include "shard/content/block_search.h"
 #include "shard/content/contents.h"
 #include "shard/content/reservations.h"
 #include "shard/content/span_rows.h"
@@ -20,23 +21,6 @@ BlocksByContent group(const ShardConfig& config, const std::vector<BlockId>& blo
     for (const BlockId& b : blocks)
         if (isHere(config, b.content)) by[b.content].insert(b);
     return by;
-}
-
-// Those of `wanted` that the spans of the content have on the service; visits each such span once.
-template <class V>
-void findBlocks(const store::Reader& rows, BlockServiceId service, ContentId content, const std::set<BlockId>& wanted,
-                V&& visit) {
-    const auto there = OnServices::get(rows, {service, content});
-    if (!there) return;
-    std::size_t left = std::min<std::size_t>(wanted.size(), there->blocks);
-    SpanRows::scan(rows, ContentPrefix{content}, [&](const SpanKey&, const SpanRecord& s) {
-        for (const BlockRef& b : s.blocks) {
-            if (s.repeats || b.service != service || !wanted.contains(b.id)) continue;
-            visit(s, b.id);
-            left--;
-        }
-        return left > 0;
-    });
 }
 
 } // namespace

@@ -1,5 +1,5 @@
-// Disks: what the registry's map says of them, for admit() and repairs alone: apply() never sees the map, since replicas have
-// different ones. One for all shards of a process, whose thread it belongs to; empty until the first map is there.
+// Disks: what the registry's map says of them; empty until the first map is there. No row may depend on it, since replicas have
+// different maps. All shards of a process share one. Only the main loop changes it, and never while other loops read it.
 #pragma once
 
 #include <map>

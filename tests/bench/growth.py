@@ -6,12 +6,14 @@ import os
 import pathlib
 import random
 import re
+import statistics
 import struct
 import subprocess
 import time
 from collections.abc import Iterable
 
 from harness import ROOT, Cluster, driver, run, wait_for
+from loops import thread_seconds
 from own_server import BlockServer, new_disk
 from small_files import Record, bounded
 
@@ -125,7 +127,7 @@ def listing(record: Record, names: int) -> None:
         bounded(record, f"ls of {names} names: peak memory of the mount", peak_mib(driver(point)), "MiB", "<= 256", "")
 
 
-def cold_stat_us(c: Cluster, folder: str, files: int, dirs: int) -> float:
+def cold_stat_us(c: Cluster, folders: list[str], files: int) -> float:
     """Processor time of the shard server, which has just started, and whose files are not in the page cache."""
     c.cluster("down")
     os.sync()
@@ -133,11 +135,12 @@ def cold_stat_us(c: Cluster, folder: str, files: int, dirs: int) -> float:
         with open(path, "rb") as f:
             os.posix_fadvise(f.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
     c.up()
-    point, pid = c.another_mount(), c.pid("shard-0")
+    point, pid, rng = c.another_mount(), c.pid("shard-0"), random.Random(1)
     wait_for(lambda: quiet(pid), 600, "the end of compactions")
+    dirs = [f"{point}{rng.choice(folders)}/d{n}" for n in range(files // 1000)]
     before, count = processor_s([pid]), 3000
-    for n in random.Random(1).sample(range(files), count):
-        os.stat(f"{point}{folder}/d{n % dirs}/n{n}")
+    for n in rng.sample(range(files), count):
+        os.stat(f"{dirs[n % len(dirs)]}/n{n}")
     return 1e6 * (processor_s([pid]) - before) / count
 
 
@@ -158,19 +161,45 @@ def fsck_mib(c: Cluster) -> float:
     return peak
 
 
-def many_files(record: Record, sizes: tuple[int, int]) -> None:
-    found = []
-    for files in sizes:
-        with Cluster(disks=1, shards=8) as c:
-            folder = create(c, files, files // 1000)
-            pid = c.pid("shard-0")
-            wait_for(lambda pid=pid: quiet(pid), 600, "the end of compactions")
-            created = 1e6 * processor_s([pid]) / files
-            found.append((created, cold_stat_us(c, folder, files, files // 1000)))
-    small, large = found
+def costs_among(files: int, batches: int) -> tuple[float, float, float]:
+    """µs of the shard server to create a file and to stat one cold, and the files that fsck checks in a second.
+
+    Each batch makes as many files, in directories of 1,000. Creating is measured in the last third, with its compactions."""
+    with Cluster(disks=1, shards=8) as c:
+        pid, measured = c.pid("shard-0"), max(1, batches // 3)
+        folders = [create(c, files, files // 1000) for _ in range(batches - measured)]
+        wait_for(lambda: quiet(pid), 600, "the end of compactions")
+        before = processor_s([pid])
+        folders += [create(c, files, files // 1000) for _ in range(measured)]
+        wait_for(lambda: quiet(pid), 600, "the end of compactions")
+        created = 1e6 * (processor_s([pid]) - before) / (measured * files)
+        stat = statistics.median(cold_stat_us(c, folders, files) for _ in range(3))
+        began = time.monotonic()
+        fsck_mib(c)
+        return created, stat, batches * files / (time.monotonic() - began)
+
+
+def many_files(record: Record, files: int, batches: int) -> None:
+    before, large, after = (costs_among(files, n) for n in (1, batches, 1))
+    small, sizes = [statistics.mean(pair) for pair in zip(before, after, strict=True)], f"{batches * files} files / {files}"
     for n, what in enumerate(("creating a file", "a cold stat")):
-        bounded(record, f"{what}, {sizes[1]} files / {sizes[0]}", large[n] / small[n], "x", "<= 1.5",
+        bounded(record, f"{what}, {sizes}", large[n] / small[n], "x", "<= 1.5",
                 f"processor time of the shard server: {small[n]:.0f} us and {large[n]:.0f} us")
+    bounded(record, f"fsck's time for a file, {sizes}", small[2] / large[2], "x", "<= 2",
+            f"{small[2]:.0f} and {large[2]:.0f} files a second")
+
+
+def spreading(record: Record, files: int) -> None:
+    found = []
+    for loops in (1, 4):
+        with Cluster(disks=1, shards=8, up=False) as c:
+            c.env["SKUA_LOOPS"] = str(loops)
+            c.up()
+            create(c, files, files // 1000)
+            found.append([1e6 * seconds / files for seconds in thread_seconds(c.pid("shard-0")).values()])
+    one, four = found
+    bounded(record, "creating files in 8 shards: the busiest thread of a shard server, 4 loops / 1", max(four) / max(one), "x", "<= 0.6",
+            f"{max(one):.0f} us and {max(four):.0f} us a file; all threads {sum(one):.0f} us and {sum(four):.0f} us")
 
 
 def checking(record: Record, files: int) -> None:
@@ -188,4 +217,5 @@ def bench(record: Record, quick: bool) -> None:
     freeing(record, 15_000 if quick else 100_000)
     listing(record, 100_000 if quick else 1_000_000)
     checking(record, 100_000 if quick else 500_000)
-    many_files(record, (30_000, 300_000) if quick else (300_000, 10_000_000))
+    spreading(record, 100_000 if quick else 600_000)
+    many_files(record, *((30_000, 10) if quick else (300_000, 34)))

@@ -31,13 +31,13 @@ def settled(c):
 
 
 def lead_far(c):
-    """The far server of each kind leads all of the groups that it can; the registry spreads them again later."""
+    """The far server of each kind leads all of the groups that it can. The registry soon spreads them again, on a slow
+    machine before `skua status` has shown the change. So the commands' own word counts."""
     def moved():
         away = [(kind, number) for (kind, number), leader in leaders(c).items() if leader != kind + "-2"]
-        for kind, number in away:
-            group = f"{kind}:{number}" if kind == "shard" else kind
-            c.skua("admin", "transfer-leader", "--group", group, "--to", kind + "-2", check=False)
-        return not away
+        codes = [c.skua("admin", "transfer-leader", "--group", f"{kind}:{number}" if kind == "shard" else kind, "--to", kind + "-2",
+                        check=False).returncode for kind, number in away]
+        return not any(codes)
     wait_for(moved, 30, "leaders on the far side")
 
 

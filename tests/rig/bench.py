@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Measures SkuaFS on slow disks and links (rig.sh), and checks that it survives faults there. It needs root and about six minutes.
 
-    make bench-rig [PARTS="large small slow shared delay faults"] [RECORD=1]
+    make bench-rig [PARTS="large small slow shared delay tls faults"] [RECORD=1]
 
 A missed bound is only reported. Wrong bytes, a failed command, and a read that was not cold end the run with an error.
 """
-import argparse, concurrent.futures, contextlib, os, re, signal, sys, time
+import argparse, concurrent.futures, contextlib, os, pathlib, re, signal, sys, time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from rig import MIB, READ_LIMIT, WRITE_LIMIT, Rig, parallel, read, verify, write
@@ -139,7 +139,7 @@ def delay(rig):
 
     def second_import():
         rig.do("mount")
-        env = dict(os.environ, PYTHONPATH=top + "/site", OPENBLAS_NUM_THREADS="1")
+        env = dict(os.environ, PYTHONPATH=top + "/site", OPENBLAS_NUM_THREADS="1", PYTHONDONTWRITEBYTECODE="1")
         return [seconds(lambda: run(python, "-c", "import numpy", env=env)) for _ in range(2)][1]
     near = second_import()
     rig.do("delay", 2000)
@@ -155,6 +155,21 @@ def delay(rig):
         yield at_most("the same: `stat` eight directories deep, again after 0.15 s (a request takes 2 ms)", 1000 * sorted(took)[5], 1, " ms")
     finally:
         rig.do("delay", 0)
+
+
+def tls(rig):
+    """The client demands TLS, and the servers follow."""
+    key, rates = pathlib.Path(rig.work, "m1/etc/skua/client.key"), {}
+    text = key.read_text(encoding="utf-8")
+    for demand in ("yes", "no"):
+        key.write_text(f"{text}tls = {demand}\n", encoding="utf-8")
+        rig.do("mount")
+        path = f"{rig.mnt}/tls-{demand}"
+        written = speed(lambda: write(path, GIB))
+        rig.make_cold()
+        rates[demand] = written, speed(lambda: read(path))
+    for n, what in enumerate(("writing", "cold reading")):
+        yield at_least(f"{what} with the mount, with TLS / without", rates["yes"][n] / rates["no"][n], 0.95)
 
 
 def faults(rig):
@@ -200,7 +215,7 @@ def record(rows):
 
 
 def main():
-    parts = {part.__name__: part for part in (large, small, slow, shared, delay, faults)}
+    parts = {part.__name__: part for part in (large, small, slow, shared, delay, tls, faults)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", help=", ".join(parts) + " (default: all)")
     parser.add_argument("--build", default=BUILD, help="folder of the programs")

@@ -63,8 +63,16 @@ std::unique_ptr<raft::Server> Host::makeServer() {
     const auto disks = std::make_shared<shard::Disks>();
     directory_.installed = [disks](const registry::ClusterMap& map) { disks->install(map); };
     server_.reset();
-    rows_ = std::make_unique<store::RowBuffer>(machine_.kv);
+    rows_.clear();
+    rows_.emplace_back(machine_.kv);
     raft::ServerOptions options;
+    if (world_.seed() % 5 == 2 || world_.seed() % 5 == 3) {
+        options.loops.rows = {&rows_.emplace_back(machine_.kv), &rows_.emplace_back(machine_.kv)};
+        options.loops.run = [](std::span<const raft::GroupLoops::Job> jobs) {
+            for (auto job = jobs.rbegin(); job != jobs.rend(); ++job)
+                if (*job) (*job)();
+        };
+    }
     options.seed = world_.random.next();
     options.store = machine_.store;
     options.process = world_.random.next();
@@ -81,7 +89,7 @@ std::unique_ptr<raft::Server> Host::makeServer() {
     options.heartbeat_ns *= pace;
     options.election_ns *= pace;
     return std::make_unique<raft::Server>(
-        *rows_,
+        rows_.front(),
         [this, disks, replays = replays_, &cluster](GroupId g) -> std::unique_ptr<raft::StateMachine> {
             const Release release{machine_.knows, cluster.given_reservations};
             return watch(world_, cluster.witness, g, machine_.store, machineOf(g, cluster.keys, disks), replays, release);
@@ -213,7 +221,8 @@ void Host::carryOut() {
     }
     for (const std::string& line : due.said) world_.tell("{}: {}", machine_.name, line);
     // Rows go down when there are many; sometimes earlier, as before a walk.
-    if (server_->behind() || rows_->wantsSettling() || (!rows_->settled() && world_.random.oneIn(8)))
+    const bool many = std::ranges::any_of(rows_, &store::RowBuffer::wantsSettling);
+    if (server_->behind() || many || (!std::ranges::all_of(rows_, &store::RowBuffer::settled) && world_.random.oneIn(8)))
         later(world_.now() + 20 * kMicrosecond, [](Host& host) {
             if (host.server_->behind()) {
                 host.server_->catchUp(host.now(), host.effects_);
@@ -257,7 +266,7 @@ void Host::carryOut() {
     for (const raft::Effects::Fetch& fetch : due.fetches) {
         const u64 takes = world_.chance(world_.faults.slow_disk) ? 3 * kSecond : 300 * kMicrosecond;
         later(world_.now() + world_.random.below(takes), [fetch](Host& host) {
-            fetch.job(*host.rows_);
+            fetch.job(host.server_->rowsOf(fetch.group));
             host.server_->fetched(host.now(), fetch.group, fetch.number, host.effects_);
             host.soon();
         });
@@ -314,7 +323,8 @@ void Host::writeDone() {
 
 // What was applied goes down. False: it has no room just now.
 bool Host::settle() {
-    if (rows_->settle() || rows_->refusedForRoom()) return rows_->settled();
+    const auto refused = [](store::RowBuffer& rows) { return !rows.settle() && !rows.refusedForRoom(); };
+    if (std::ranges::none_of(rows_, refused)) return std::ranges::all_of(rows_, &store::RowBuffer::settled);
     end("its rows cannot be written");
     return false;
 }

@@ -120,7 +120,7 @@ private:
     SimTransport transport_;
     raft::Directory directory_;
     net::GroupCaller caller_, registrar_;
-    std::unique_ptr<store::RowBuffer> rows_;
+    std::deque<store::RowBuffer> rows_; // one for each loop
     std::unique_ptr<raft::Server> server_;
     std::shared_ptr<bool> replays_; // until the first write is durable: what the log had is applied with it
     raft::Effects effects_;

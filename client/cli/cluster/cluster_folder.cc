@@ -110,11 +110,14 @@ Result<> takeOwnKey(const LocalCluster& cluster) {
     const std::string key = cluster.path("cluster.key"), own = cluster.path("local.key");
     TRY(const Config config, Config::load(cluster.configPath()));
     TRY(const net::Keys old, net::Keys::load(config.path("cluster_key")));
+    const auto old_client = net::Credentials::loadClient(config.path("key"));
     for (const std::string& one : {key, own})
         if (::access(one.c_str(), F_OK) == 0) TRY_OK(durable::rename(one, unusedPath(one + ".original")));
-    const net::Keys fresh = net::Keys::random(old.cluster());
+    const net::Keys fresh = net::Keys::random(old.cluster(), old.demandsTls());
     TRY_OK(fresh.save(key));
-    TRY_OK(net::Credentials::client(fresh, "local").saveClient(own));
+    net::Credentials client = net::Credentials::client(fresh, "local");
+    client.demands_tls |= old_client && old_client->demands_tls;
+    TRY_OK(client.saveClient(own));
     TRY_OK(cluster.configure("cluster_key", "cluster.key"));
     return cluster.configure("key", "local.key");
 }

@@ -18,6 +18,12 @@ const Buffer& zeros() {
     return all;
 }
 
+u64 sizeOf(const std::vector<Buffer>& pieces) {
+    u64 sum = 0;
+    for (const Buffer& piece : pieces) sum += piece.size();
+    return sum;
+}
+
 void addZeros(u64 length, std::vector<Buffer>& out) {
     while (length > 0) {
         const u64 n = std::min<u64>(length, zeros().size());
@@ -107,9 +113,7 @@ Task<Result<std::vector<Buffer>>> Content::readBase(u64 offset, u64 length, cons
             if (!got) co_return got.error();
             out = std::move(*got);
         }
-        u64 sum = 0;
-        for (const Buffer& b : out) sum += b.size();
-        addZeros(length - sum, out);
+        addZeros(length - sizeOf(out), out);
         co_return out;
     }
 }
@@ -118,6 +122,7 @@ Task<Result<std::vector<Buffer>>> Content::read(u64 offset, u64 length, const cl
     for (;;) {
         const u64 before = commits_;
         auto got = co_await readNow(offset, length, gone);
+        if (got && !got->empty() && offset + sizeOf(*got) > size_) continue; // It was cut meanwhile, and zeros fill the rest.
         // Bytes that were sent and let go of are elsewhere after a commit, and where they were they may be erased.
         if (got || commits_ == before) co_return got;
     }

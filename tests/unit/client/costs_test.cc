@@ -2,14 +2,18 @@
 #include <fmt/format.h>
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <filesystem>
 #include "client/admin/fsck.h"
 #include "client/admin/fsck_join.h"
 #include "client/admin/shards.h"
 #include "client/data/edit.h"
+#include "core/data/generation.h"
 #include "core/store/kv_rocksdb.h"
 #include "core/store/row_buffer.h"
+#include "shard/check/invariants.h"
+#include "shard/content/block_search.h"
 #include "shard/names/expiry.h"
 #include "shard/repair/candidates.h"
 #include "tests/unit/support/client_world.h"
@@ -97,9 +101,9 @@ public:
     std::optional<std::string_view> find(std::string_view key, std::string& room) const override { return base_.find(key, room); }
     void walk(std::string_view from, std::string_view to, const store::Visit& visit) const override {
         scans++;
-        base_.walk(from, to, visit);
+        base_.walk(from, to, [&](std::string_view key, std::string_view value) { return ++rows > 0 && visit(key, value); });
     }
-    mutable u64 scans = 0;
+    mutable u64 scans = 0, rows = 0;
 
 private:
     const store::Reader& base_;
@@ -125,6 +129,97 @@ TEST(Costs, AShardLooksForRepairsOnlyOnDisksThatAreAway) {
         scans.push_back(counted.scans);
     }
     EXPECT_EQ(scans[0], scans[1]);
+}
+
+class LongFile {
+public:
+    explicit LongFile(u64 spans) : file_(*w_.put("/f", World::bytes(spans * 4 * kPage))) {}
+    // Every `nth` of the blocks that the disk has.
+    std::set<BlockId> blocks(u64 nth) {
+        std::set<BlockId> some;
+        u64 n = 0;
+        shard::SpanRows::scan(rows(), shard::ContentPrefix{file_.content}, [&](const shard::SpanKey&, const SpanRecord& span) {
+            for (const BlockRef& b : span.blocks)
+                if (b.service == kDisk && !span.repeats && ++n % nth == 0) some.insert(b.id);
+            return true;
+        });
+        return some;
+    }
+    std::set<BlockId> find(const std::set<BlockId>& wanted) {
+        std::set<BlockId> found;
+        const CountedScans counted(rows());
+        shard::contents::findBlocks(counted, kDisk, file_.content, wanted,
+                                    [&](const SpanRecord&, const BlockId& id) { EXPECT_TRUE(found.insert(id).second); });
+        rows_read = counted.rows;
+        return found;
+    }
+    void overwrite(u64 offset, u64 length) {
+        client::Edit edit;
+        edit.inode = file_.inode;
+        edit.pieces.push_back({offset, Buffer::copyOf(World::bytes(length, 1))});
+        EXPECT_TRUE(w_.run(client::editFile(w_.client, edit)));
+    }
+    u64 rows_read = 0;
+
+private:
+    static constexpr BlockServiceId kDisk{3};
+    static Policy shortSpans() {
+        Policy policy = geometry::defaultPolicy(8);
+        policy.cell = kPage;
+        policy.span = 4 * kPage;
+        return policy;
+    }
+    store::Reader& rows() { return w_.cluster.rows(groupOf(file_.inode.shard())); }
+
+    World w_{8, shortSpans()};
+    const Attributes file_;
+};
+
+TEST(Costs, ConfirmingABlockDoesNotDependOnTheLengthOfItsFile) {
+    std::vector<u64> rows;
+    for (const u64 spans : {300u, 3000u}) {
+        LongFile file(spans);
+        const std::set<BlockId> some = file.blocks(file.blocks(1).size() / 5);
+        ASSERT_EQ(some.size(), 5u);
+        EXPECT_EQ(file.find(some), some);
+        rows.push_back(file.rows_read);
+    }
+    EXPECT_LT(rows[1], 3 * rows[0]);
+}
+
+TEST(Costs, BlocksOfAnEditedLongFileAreFoundAndNoOthers) {
+    LongFile file(500);
+    std::set<BlockId> ever = file.blocks(1);
+    for (const u64 page : {1501u, 300u, 900u}) file.overwrite(page * kPage, 100 * kPage);
+    const std::set<BlockId> now = file.blocks(1);
+    ever.insert(now.begin(), now.end());
+    ASSERT_GT(ever.size(), now.size());
+    EXPECT_EQ(file.find(ever), now);
+    for (const BlockId& id : ever) ASSERT_EQ(file.find({id}).size(), now.count(id));
+}
+
+TEST(Costs, CheckingSmallFilesTakesNoScanForEachAndStillFindsStraySpans) {
+    constexpr u64 kFiles = 1000, kStray = 700;
+    store::KvMemory kv;
+    store::Transaction rows(static_cast<const store::Reader&>(kv));
+    for (u64 n = 1; n <= kFiles; n++) {
+        shard::Inode file;
+        file.mode = S_IFREG;
+        file.content = ContentId::make(n, {0});
+        file.generation = kFirstGeneration;
+        shard::Inodes::put(rows, {InodeId::make(InodeType::kFile, n, {0})}, file);
+    }
+    SpanRecord hole;
+    hole.hole_length = kPage;
+    shard::SpanRows::put(rows, {ContentId::make(kStray, {0}), 0}, hole);
+    const CountedScans counted(rows);
+    std::string cursor;
+    std::vector<std::string> problems, facts;
+    ASSERT_TRUE(shard::invariants::checkPart(counted, cursor, 2 * kFiles, problems, facts));
+    EXPECT_EQ(facts.size(), kFiles);
+    ASSERT_EQ(problems.size(), 1u);
+    EXPECT_NE(problems[0].find(std::to_string(InodeId::make(InodeType::kFile, kStray, {0}).value)), std::string::npos);
+    EXPECT_LT(counted.scans, kFiles / 20);
 }
 
 TEST(Costs, WhatAClientHearsFromTheRegistryDoesNotDependOnTheNumberOfDisks) {

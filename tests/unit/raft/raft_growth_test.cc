@@ -8,10 +8,11 @@ namespace {
 // An Appender whose requests wait for their rows.
 class Waiting final : public StateMachine {
 public:
-    explicit Waiting(std::unique_ptr<StateMachine> inner) : inner_(std::move(inner)) {}
+    Waiting(std::unique_ptr<StateMachine> inner, u64& rehearsed) : inner_(std::move(inner)), rehearsed_(rehearsed) {}
     Class classify(std::string_view body) const override { return inner_->classify(body); }
     bool waitsForRows(std::string_view) const override { return true; }
     Prefetch prefetch(Time, const Command&) const override {
+        rehearsed_++;
         return [](store::Transaction& rows) { rows.put("all", rows.get("all").value_or("") + "rehearsed"); };
     }
     void apply(store::Transaction& t, Time now, const Command& c, Outcome& out) override { inner_->apply(t, now, c, out); }
@@ -21,13 +22,14 @@ public:
 
 private:
     std::unique_ptr<StateMachine> inner_;
+    u64& rehearsed_;
 };
 
 class ColdRows : public Hosts {
 protected:
     void SetUp() override {
         fetching = true;
-        wrapped = [](const Make& make, const store::Kv&) { return std::make_unique<Waiting>(make()); };
+        wrapped = [this](const Make& make, const store::Kv&) { return std::make_unique<Waiting>(make(), rehearsed); };
         make(3);
         format(group);
         format(other);
@@ -55,6 +57,7 @@ protected:
     }
     const GroupId other = groupOf(ShardId{1});
     u32 host = 0;
+    u64 rehearsed = 0;
 };
 
 TEST_F(ColdRows, AReadThatWaitsForTheDiskHoldsUpNeitherHeartbeatsNorOtherGroups) {
@@ -77,6 +80,30 @@ TEST_F(ColdRows, EntriesWaitForTheirRowsAndAreAppliedOnceInOrder) {
     EXPECT_EQ(answer(host, first), "4");
     EXPECT_EQ(answer(host, second), "6");
     EXPECT_EQ(hosts[host].kv.get(prefixOf(group) + "all"), "a;b;c;");
+}
+
+TEST_F(ColdRows, ARareMissDoesNotRepeatTheWorkOfTheEntriesBehindIt) {
+    hosts[host].kv.cold = [reads = 0](std::string_view key) mutable { return key.ends_with("all") && ++reads % 20 == 0; };
+    for (int i = 0; i < 200; i++) ask(host, "b");
+    for (settle(); !hosts[host].fetches.empty();) finishFetches();
+    EXPECT_EQ(answer(host, tokens), "402");
+    EXPECT_GT(rehearsed, 0u);
+    EXPECT_LE(rehearsed, 15u);
+}
+
+TEST_F(ColdRows, ManyMissesInARowShareTheirFetches) {
+    for (int i = 0; i < 200; i++) ask(host, "b");
+    u64 fetches = 0;
+    for (settle(); !hosts[host].fetches.empty(); fetches++) finishFetches();
+    EXPECT_EQ(answer(host, tokens), "402");
+    EXPECT_LE(fetches, 20u) << "a group hands out 16 entries at a time";
+}
+
+TEST_F(ColdRows, RequestsThatWaitForTheDiskAreLimited) {
+    for (int i = 0; i < 2000; i++) ask(host, "get");
+    settle();
+    EXPECT_EQ(answer(host, tokens), "Busy");
+    EXPECT_EQ(hosts[host].fetches.size(), 1024u);
 }
 
 TEST_F(ColdRows, ALeaderWhoseDiskDoesNotAnswerHandsItsGroupOver) {

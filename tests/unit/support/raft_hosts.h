@@ -72,6 +72,7 @@ protected:
         o.process = ++lives;
         o.keep_total_bytes = keepTotal;
         o.fetches = fetching;
+        o.loops = {std::vector<store::Kv*>(loops - 1, &h.kv), runAll};
         h.leads = 0;
         auto machine = [this, &h](GroupId g) -> std::unique_ptr<StateMachine> {
             if (g == kRegistryGroup) return std::make_unique<registry::Registry>();
@@ -194,6 +195,8 @@ protected:
     std::set<u32> logFull;    // it takes nothing just now
     std::set<u32> empties;    // came back with another store
     bool fetching = false;    // ServerOptions::fetches
+    std::size_t loops = 1;
+    GroupLoops::RunAll runAll;
     std::size_t keepTotal = kKeepTotalBytes;
     u64 clock = kHour, tokens = 0, lives = 0, frames = 0, bytes = 0, writesDone = 0;
     const GroupId group = groupOf(ShardId{0});

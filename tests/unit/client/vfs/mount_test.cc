@@ -1,6 +1,7 @@
 // What a mount does with files, without a kernel: its Mount over the client's made-up world.
 #include <filesystem>
 #include <fstream>
+#include "client/data/edit.h"
 #include "client/vfs/commit/leaving.h"
 #include "client/vfs/vfs.h"
 #include "fuse/waiting.h"
@@ -51,6 +52,26 @@ TEST(Mount, ACommittedFileKeepsNoReservationAlive) {
     ASSERT_TRUE(node->uses.any()) << "the kernel knows it";
     w.pass(2 * kHour);
     EXPECT_EQ(w.transport.asked["KeepReservation"], 1u);
+}
+
+TEST(Mount, AReadEndsWhereAnotherClientHasCutTheFileMeanwhile) {
+    Policy policy = geometry::defaultPolicy(8);
+    policy.cell = kPage;
+    policy.span = 4 * kPage; // so an open brings only the first spans
+    MountWorld w(8, policy);
+    const std::string bytes = World::bytes(5 * kMib);
+    const InodeId file = w.put("/f", bytes)->inode;
+    vfs::Content reader(w.client, w.mount.memory, file, false);
+    ASSERT_TRUE(w.run(reader.ensureBase()));
+    client::Edit cut;
+    cut.inode = file;
+    cut.cut = cut.size = 4 * kMib + 10;
+    ASSERT_TRUE(w.run(client::editFile(w.client, cut)));
+    const auto got = w.run(reader.read(4 * kMib, kMib, nullptr));
+    ASSERT_TRUE(got);
+    std::string all;
+    for (const Buffer& piece : *got) all += piece.view();
+    EXPECT_TRUE(all == bytes.substr(4 * kMib, 10)) << all.size() << " bytes";
 }
 
 TEST(Mount, WhatWasStoredInVainIsGivenBackWithTheCommit) {
