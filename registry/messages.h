@@ -215,7 +215,7 @@ inline std::vector<ShardId> crowdedShards(const std::vector<u64>& inodes) {
         if (inodes[i] > mean + mean / 4 + kHarmless) crowded.push_back({static_cast<u16>(i)});
     return crowded;
 }
-// The cluster shall have `to` shards (growth.h). Conflict: it does not have `from`, or other shards are being added.
+// Raises the number of shards to `to` (growth.h). Conflict: the cluster does not have `from`, or it is adding others.
 struct AddShards {
     MESSAGE(16, AddShards)
     SINCE(8)

@@ -3,7 +3,7 @@
 //   cluster.key   servers only    "cluster = <16 hex>", "key = <64 hex>"; mode 0600
 //   NAME.key      a client's      "name = N", "version = 1", "cluster = <16 hex>", "key = <64 hex>"; mode 0600
 //
-// Either may also have "tls = yes". Whoever uses that file then accepts only encrypted connections (handshake.h).
+// Both files may have the line "tls = yes". A process that loads such a file accepts only encrypted connections (handshake.h).
 // A key file that its group or others can read is refused. Keys are never logged.
 #pragma once
 
