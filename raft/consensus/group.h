@@ -103,7 +103,7 @@ public:
         bool ready = false; // it was heard lately, and has rows: it could lead
     };
     std::vector<Lag> followers() const; // while it leads
-    // It was told to lead within the last minute, and did not: the group stood still for that.
+    // It was lately told to lead and did not, so the group stood still. This lasts 5 s, and up to a minute if it fails again.
     bool declined(const Member& m, Monotonic now) const { return m == declined_ && now < declinedUntil_; }
     // EndTurn would send nothing.
     bool silent() const {
@@ -267,6 +267,7 @@ private:
     Monotonic transferUntil_;
     Member declined_;
     Monotonic declinedUntil_;
+    u64 declinedFor_ = 0;
     bool toldToStand_ = false, everTold_ = false; // since the last beat; in this term
     std::vector<PendingRead> reads_;              // of a leader; of a follower: asked of its leader
     GroupEffects* out_ = nullptr;                 // during step()

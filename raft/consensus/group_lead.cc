@@ -10,6 +10,8 @@ namespace skua::raft {
 namespace {
 constexpr u64 kPromoteLag = 1000;         // entries that a learner may be behind when it becomes a voter
 constexpr std::size_t kMaxReads = 65'536; // waiting for a majority to confirm the leader
+constexpr u64 kFirstPause = 5 * kSecond;  // until a member that did not take over may be asked again
+constexpr u64 kLongestPause = kMinute;
 } // namespace
 
 // `begins_term`: with an empty entry, by which earlier ones can commit. (A new group begins with its Format.)
@@ -197,8 +199,11 @@ void Group::beat() {
     if (options_.backlog_file) askToKeep();
     if (transfer_.store != 0 && now_ >= transferUntil_) {
         // It did not stand. If it was told to, it still may, at any time: there is no lease in this term any more.
+        // One failure may be a hiccup of the network, so the pause begins short. It grows while the same member keeps failing.
+        const bool again = transfer_ == declined_ && now_.value < declinedUntil_.value + kLongestPause;
+        declinedFor_ = again ? std::min(2 * declinedFor_, kLongestPause) : kFirstPause;
         declined_ = std::exchange(transfer_, {});
-        declinedUntil_ = Monotonic{now_.value + kMinute};
+        declinedUntil_ = Monotonic{now_.value + declinedFor_};
         leaseGone_ = false;
         if (everTold_) {
             PROBE("a transfer failed, the leader goes on in a new term");

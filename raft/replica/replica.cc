@@ -495,7 +495,7 @@ Error Replica::moveLeader(Moment now, const Member& to, Effects& out) {
         return {Code::Busy, "that server's clock is over a minute from most others, so it leads no groups: set the clock first"};
     // The group would stand still until the transfer is given up.
     if (group_->declined(to, now.monotonic))
-        return {Code::Busy, "that server was asked a moment ago to lead this group, but did not take over"};
+        return {Code::Busy, "that server did not take over when it was last asked; try again in up to a minute"};
     for (const Group::Lag& lag : group_->followers())
         if (lag.peer == to && (!lag.ready || lag.durable.value + kHandOverLag < group_->log().last().value))
             return {Code::Busy, "that server cannot lead now, because it does not respond or is far behind"};

@@ -35,9 +35,11 @@ def lead_far(c):
     machine before `skua status` has shown the change. So the commands' own word counts."""
     def moved():
         away = [(kind, number) for (kind, number), leader in leaders(c).items() if leader != kind + "-2"]
-        codes = [c.skua("admin", "transfer-leader", "--group", f"{kind}:{number}" if kind == "shard" else kind, "--to", kind + "-2",
-                        check=False).returncode for kind, number in away]
-        return not any(codes)
+        moves = [c.skua("admin", "transfer-leader", "--group", f"{kind}:{number}" if kind == "shard" else kind, "--to", kind + "-2",
+                        check=False) for kind, number in away]
+        refusals = [move.stderr.decode() for move in moves if move.returncode]
+        print(*refusals, sep="", end="", flush=True)
+        return not refusals
     wait_for(moved, 30, "leaders on the far side")
 
 

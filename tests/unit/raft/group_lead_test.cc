@@ -109,6 +109,22 @@ TEST_F(GroupTest, AfterATransferThatFailedTheLeaseIsOfANewTerm) {
     run(kSecond);
     EXPECT_TRUE(g(l).leads());
 }
+TEST_F(GroupTest, ThePauseAfterAFailedTransferBeginsShortAndGrowsToAMinute) {
+    const u32 l = lead(3), f = other(l);
+    const auto failOnce = [&] { // returns the pause in whole seconds
+        run(kBeat);
+        cut.insert({l, f});
+        step(l, Transfer{member(f)});
+        while (g(l).transferring()) run(5 * kMillisecond);
+        const u64 from = clock;
+        cut.clear();
+        while (g(l).declined(member(f), Monotonic{clock})) run(kBeat);
+        return (clock - from + kSecond / 2) / kSecond;
+    };
+    for (const u64 seconds : {5, 10, 20, 40, 60, 60}) EXPECT_EQ(failOnce(), seconds);
+    run(kMinute);
+    EXPECT_EQ(failOnce(), 5u);
+}
 TEST_F(GroupTest, ATransferToWhoIsBehindIsGivenUpAndTheLeaseGoesOn) {
     const u32 l = lead(3), f = other(l);
     run(kBeat);
