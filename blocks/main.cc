@@ -59,9 +59,11 @@ Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& se
     co_return Ok{};
 }
 
-Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service) {
+Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service, const net::Server& server) {
     for (;;) {
-        monitor.publish(observed(service));
+        net::Observed seen = observed(service);
+        server.observe(seen.samples);
+        monitor.publish(std::move(seen));
         co_await sleepFor(ring, net::kObserveNs - ring.now().value % net::kObserveNs);
     }
 }
@@ -110,7 +112,7 @@ int run(RunFlags& flags) {
     Signals signals(*ring);
     Loops loops(*ring, Loops::besideMain(static_cast<unsigned>(flags.loops)), "data loop");
     (void)loops.start(); // now, because descriptors may be short later; the server also works with fewer
-    Service service(*ring, *keys);
+    Service service(*ring, *keys, *key);
     // Closes what was opened; nothing else has begun.
     const auto giveUp = [&](const Error& e) {
         runBlocking(*ring, service.leave(kStopPatienceNs));
@@ -121,7 +123,7 @@ int run(RunFlags& flags) {
     DiskOpener opener(*ring, service, keys->cluster(), storeOptions(flags, dirs.size(), *cache_bytes, loops));
     // `skua cluster` waits for the address file, and must be able to tell its user that the server has no disk.
     if (const auto opened = runBlocking(*ring, opener.start(dirs, flags.address_file.empty())); !opened) giveUp(opened.error());
-    net::Server server(*ring, net::Credentials::server(*keys, flags.name), service, {.loops = &loops});
+    net::Server server(*ring, net::Credentials::server(*keys, flags.name), service, {.gate = &service.gate(), .loops = &loops});
     if (const auto listening = server.listen(flags.common.listen); !listening) giveUp(listening.error());
     net::Pool pool(*ring, net::Credentials::server(*keys, flags.name), {.loops = &loops});
     service.setTransport(pool);
@@ -152,7 +154,7 @@ int run(RunFlags& flags) {
             log::error("nobody can watch this server why=\"{}\"", started.error().detail);
             service.setTrouble("monitor", flags.name + " cannot be watched: " + started.error().detail + ".");
         }
-        ring->spawn(tellWatchers(*ring, monitor, service));
+        ring->spawn(tellWatchers(*ring, monitor, service, server));
     }
     mine.scrub_ns = flags.scrub_days * kDay;
     mine.unclaimed_ns = flags.unclaimed_hours * kHour;

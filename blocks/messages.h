@@ -6,7 +6,8 @@
 //   1. OpenBlock, and wait for its answer    2. Pieces, in any order, several in flight, and wait for all
 //   3. FinishBlock: the receipt. All over one process's connections, or another; every step may be repeated.
 // Answers besides what is said below: Busy (too much is under way; nothing was done), Stale (`incarnation`
-// is not the disk's), NoSpace, ReadOnly (the disk takes no writes), Invalid (the request makes no sense).
+// is not the disk's), NoSpace, ReadOnly (the disk takes no writes), Invalid (the request makes no sense),
+// Denied (access.h). Only a client whose key has limits sends a `write_key`.
 #pragma once
 
 #include <variant>
@@ -30,7 +31,9 @@ struct OpenBlock {
     Incarnation incarnation;
     BlockId id;
     u32 most = 0;
-    FIELDS(service, incarnation, id, most)
+    Mac write_key{};
+    FIELDS(service, incarnation, id, most, write_key)
+    GROWN(9, 4)
     struct Reply {
         bool whole = false; // it is here already: go straight to FinishBlock
         FIELDS(whole)
@@ -44,7 +47,9 @@ struct Piece {
     BlockId id;
     u32 offset = 0;        // whole pages
     std::vector<u64> sums; // page sums (core/data/checksum.h)
-    FIELDS(service, id, offset, sums)
+    Mac write_key{};
+    FIELDS(service, id, offset, sums, write_key)
+    GROWN(9, 4)
     using Reply = Done;
 };
 // Makes it durable and gives it its name. Corrupt: the pages' sums do not give `sum`. Exists: it is here
@@ -55,7 +60,9 @@ struct FinishBlock {
     BlockId id;
     u32 length = 0; // whole pages
     u64 sum = 0;
-    FIELDS(service, id, length, sum)
+    Mac write_key{};
+    FIELDS(service, id, length, sum, write_key)
+    GROWN(9, 4)
     struct Reply {
         Receipt receipt;
         FIELDS(receipt)
@@ -69,7 +76,9 @@ struct WriteBlock {
     BlockId id;
     u64 sum = 0;
     std::vector<u64> sums;
-    FIELDS(service, incarnation, id, sum, sums)
+    Mac write_key{};
+    FIELDS(service, incarnation, id, sum, sums, write_key)
+    GROWN(9, 5)
     struct Reply {
         Receipt receipt;
         FIELDS(receipt)
@@ -80,7 +89,9 @@ struct DropBlock {
     MESSAGE(5, DropBlock)
     BlockServiceId service;
     BlockId id;
-    FIELDS(service, id)
+    Mac write_key{};
+    FIELDS(service, id, write_key)
+    GROWN(9, 2)
     using Reply = Done;
 };
 // Whole pages, at most kMaxPiece, within the block. Reply payload: the pages, as they are on the disk: the

@@ -1,10 +1,11 @@
 #include "blocks/service.h"
 
 #include <fmt/format.h>
+#include "blocks/access.h"
+#include "blocks/work/key_copies.h"
 #include "core/base/descriptors.h"
 #include "core/base/log.h"
 #include "core/data/receipt.h"
-#include "core/net/rights.h"
 #include "core/wire/level.h"
 
 namespace skua::blocks {
@@ -13,13 +14,10 @@ static_assert(wire::Tags<Request>::unique && wire::Tags<Request>::complete);
 
 namespace {
 
-template <class R, class... Others>
-constexpr bool kIsAmong = (std::is_same_v<R, Others> || ...);
-
 template <class R>
 constexpr std::optional<Access> accessOf() {
-    if (kIsAmong<R, OpenBlock, Piece, FinishBlock, WriteBlock, RebuildBlock>) return Access::kWrite;
-    if (kIsAmong<R, ReadBlock, ListBlocks, VerifyBlocks>) return Access::kRead;
+    if (Among<R, OpenBlock, Piece, FinishBlock, WriteBlock, RebuildBlock>) return Access::kWrite;
+    if (Among<R, ReadBlock, ListBlocks, VerifyBlocks>) return Access::kRead;
     return std::nullopt;
 }
 
@@ -32,7 +30,8 @@ bool refuseIfStalled(const Served& disk, const Served::Unanswered& request) {
 
 } // namespace
 
-Service::Service(Ring& ring, const net::Keys& keys) : ring_(ring), keys_(keys), readKeyKey_(keys.readKeyKey()) {}
+Service::Service(Ring& ring, const net::Keys& keys, std::string key_file)
+    : ring_(ring), keys_(keys), gate_(ring, keys, std::move(key_file)) {}
 
 Service::~Service() { CHECK(tasks_.running() == 0); }
 
@@ -41,8 +40,8 @@ Result<std::unique_ptr<Served>> Service::load(Disk disk, StoreOptions options) {
     options.segment = disk.info().segment;
     options.format = disk.info().version;
     options.new_disk = disk.info().service == BlockServiceId{};
-    const MacKey key = keys_.receiptKey(disk.info().service);
-    auto served = std::make_unique<Served>(std::move(disk), key, ring_);
+    auto served = std::make_unique<Served>(std::move(disk), ring_);
+    served->found_keys = readKeyCopy(served->disk.dir());
     served->store = std::make_unique<Store>(ring_, served->disk.dir(), options);
     TRY_OK(served->store->prepare());
     return served;
@@ -52,6 +51,13 @@ void Service::add(std::unique_ptr<Served> served) {
     served->store->health().onStall([&disk = *served] {
         for (const Served::Unanswered& request : disk.unanswered) refuseIfStalled(disk, request);
     });
+    if (auto found = std::exchange(served->found_keys, net::KeyList{})) {
+        served->keys_version = found->version;
+        gate_.install(std::move(*found));
+    } else {
+        log::warn("a disk's list of keys is not used why=\"{}\"", found.error().message());
+        gate_.lose();
+    }
     served->store->begin();
     DiskInfo info;
     served->store->fillInfo(info);
@@ -69,7 +75,6 @@ Task<Result<>> Service::changeFormat(Served& disk, DiskFormat format) {
     CO_TRY_OK(written);
     disk.disk.adopt(format);
     if (format.version >= kJournalFormat) disk.store->index().allowJournal();
-    disk.receipt_key = keys_.receiptKey(format.service);
     co_return Ok{};
 }
 
@@ -135,7 +140,7 @@ Receipt Service::receiptOf(const Served& disk, const BlockId& id, Stored stored)
     r.id = id;
     r.length = stored.length;
     r.sum = stored.sum;
-    sealReceipt(disk.receipt_key, r);
+    sealReceipt(keys_.receiptKey(r.service), r);
     return r;
 }
 
@@ -184,10 +189,12 @@ void Service::request(const net::Peer& peer, net::Reply reply, net::Message&& me
     if (stopping_) return reply.fail(Error(Code::Unavailable, "stopping"));
     Request request;
     if (!wire::decode(message.body, request)) return reply.fail(Error(Code::Invalid, "the request does not decode"));
-    const bool of_clients =
-        net::isOneOf<OpenBlock, Piece, FinishBlock, WriteBlock, DropBlock, ReadBlock, HaveBlocks, Info, Troubles, GetPaces>(
-            message.body);
-    if (peer.role != net::Role::kServer && !of_clients) return reply.fail(net::needsClusterKey());
+    if (const auto allowed = checkAccess(keys_, peer, request); !allowed) {
+        static log::OncePerSecond often;
+        const auto name = [](const auto& r) { return r.kName; };
+        if (often.allow()) net::audit(peer, std::visit(name, request), allowed.error(), often.skipped());
+        return reply.fail(allowed.error());
+    }
     const auto begin = [&](auto& r) {
         const auto named = diskOf(r.service);
         Served* const disk = named ? *named : nullptr;

@@ -17,7 +17,7 @@
 #include "blocks/store/store.h"
 #include "blocks/work/adopter.h"
 #include "blocks/work/background.h"
-#include "core/net/keys.h"
+#include "core/net/gate.h"
 #include "core/net/server.h"
 #include "registry/messages.h"
 
@@ -29,10 +29,9 @@ inline constexpr u32 kMaxRebuilds = 16, kMaxRebuildsOfDisk = 4; // the first: th
 
 // One disk of this process.
 struct Served {
-    Served(Disk d, MacKey key, Clock& clock) : disk(std::move(d)), receipt_key(key), background(clock) {}
+    Served(Disk d, Clock& clock) : disk(std::move(d)), background(clock) {}
     Disk disk;
     std::unique_ptr<Store> store;
-    MacKey receipt_key;          // of disk.info().service
     registry::DiskState state{}; // as the registry has it
     bool fenced = false;         // the disk appeared elsewhere since: no writes
     std::string disk_class;      // as it was registered
@@ -49,7 +48,9 @@ struct Served {
     };
     std::list<Unanswered> unanswered;
     TaskGroup requests;
-    bool changing = false; // its FORMAT is being written
+    bool changing = false;                            // its FORMAT is being written
+    Result<net::KeyList> found_keys = net::KeyList{}; // from load() to add()
+    net::KeyVersion keys_version;                     // of its copy of the list (work/key_copies.h)
     Background background;
     Adopter adopter;
     Semaphore rebuilds{kMaxRebuildsOfDisk}; // so that a disk that hangs does not hold up the others
@@ -61,7 +62,8 @@ struct Served {
 
 class Service final : public net::Handler {
 public:
-    Service(Ring& ring, const net::Keys& keys);
+    // `key_file` is where `keys` come from; it may be empty.
+    Service(Ring& ring, const net::Keys& keys, std::string key_file = {});
     ~Service();
 
     // Reads the index. It blocks, and may run on any thread. `options`' capacity and segment are the disk's.
@@ -85,6 +87,7 @@ public:
     void request(const net::Peer& peer, net::Reply reply, net::Message&& message) override;
 
     const std::vector<std::unique_ptr<Served>>& disks() const { return disks_; }
+    net::Gate& gate() { return gate_; }
     Result<Served*> diskOf(BlockServiceId service) const;
     DiskInfo infoOf(const Served& disk) const;
 
@@ -98,7 +101,7 @@ public:
     Task<Result<typename R::Reply>> handle(R request, Call& call);
     Result<Served*> forWriting(BlockServiceId service, Incarnation incarnation) const;
     Receipt receiptOf(const Served& disk, const BlockId& id, Stored stored) const;
-    const MacKey& readKeyKey() const { return readKeyKey_; }
+    const MacKey& readKeyKey() const { return keys_.readKeyKey(); }
     net::Transport* transport() const { return transport_; }
     Semaphore& rebuilds() { return rebuilds_; }
     bool stopping() const { return stopping_; }
@@ -115,7 +118,7 @@ private:
 
     Ring& ring_;
     const net::Keys keys_;
-    const MacKey readKeyKey_;
+    net::Gate gate_;
     net::Transport* transport_ = nullptr;
     const PaceMeter* link_ = nullptr;
     Semaphore rebuilds_{kMaxRebuilds};

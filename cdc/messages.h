@@ -8,6 +8,7 @@
 #include "core/data/remover.h"
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
+#include "shard/messages.h"
 
 namespace skua::cdc {
 
@@ -79,6 +80,23 @@ struct UndeleteDir {
     FIELDS(dir, name, wall, inode, to_dir, to_name)
     using Reply = Done;
 };
+// A new directory that is the top of a volume. Invalid: its parent is in a volume.
+struct MakeVolume {
+    MESSAGE(10, MakeVolume)
+    SINCE(9)
+    MakeDir top;
+    shard::Amount quota; // 0: unlimited
+    FIELDS(top, quota)
+    using Reply = MakeDir::Reply;
+};
+// RemoveDir refuses the top of a volume, and this refuses all other directories.
+struct RemoveVolume {
+    MESSAGE(11, RemoveVolume)
+    SINCE(9)
+    RemoveDir top;
+    FIELDS(top)
+    using Reply = RemoveDir::Reply;
+};
 // How many transactions are in flight, and what they wait for.
 struct Pending {
     MESSAGE(7, Pending)
@@ -133,8 +151,8 @@ struct WalkDone {
     using Reply = Done;
 };
 
-using Request =
-    std::variant<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, StepDone, WalkDone, SetShards>;
+using Request = std::variant<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, StepDone, WalkDone,
+                             SetShards, MakeVolume, RemoveVolume>;
 
 struct CoordinatorConfig {
     ClusterId cluster;

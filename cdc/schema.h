@@ -24,9 +24,13 @@ struct Txn {
     Policy policy_a, policy_b; // resolved, of the two directories
     InodeId dir;               // a directory that is being made
     Attributes made;
-    Error failure; // why it is undone
+    Error failure;            // why it is undone
+    InodeId confined_to;      // the volume of the client's key
+    InodeId volume_a;         // of the directory whose name was locked first
+    bool locks_first = false; // a new directory's name (ops/make_dir.cc)
     FIELDS(client, request, body, started, wants_move, phase, back, fixed, step, retries, not_before, there_a, there_b, policy_a,
-           policy_b, dir, made, failure)
+           policy_b, dir, made, failure, confined_to, volume_a, locks_first)
+    GROWN(9, 18)
 };
 struct TxnKey {
     TxnId txn;
@@ -59,7 +63,9 @@ struct Meta {
     TxnId last_txn;
     u64 last_directory = 0; // counter of directory ids; 0 is the root's
     TxnId mover;            // has the move lock; 0: the lowest that wants it, if any
-    FIELDS(config, last_txn, last_directory, mover)
+    bool volumes = false;   // the cluster has had one
+    FIELDS(config, last_txn, last_directory, mover, volumes)
+    GROWN(9, 4)
 };
 struct MetaKey {
     FIELDS()

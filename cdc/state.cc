@@ -1,6 +1,7 @@
 #include "cdc/state.h"
 
 #include <algorithm>
+#include "cdc/guard.h"
 #include "cdc/transaction.h"
 #include "core/base/probe.h"
 #include "core/net/rights.h"
@@ -110,16 +111,17 @@ raft::StateMachine::Class Coordinator::classify(std::string_view body) const {
     return std::visit([]<class Op>(const Op&) { return kAsks<Op>; }, request) ? Class::kQuery : Class::kCommand;
 }
 
-bool Coordinator::frees(std::string_view body) const { return !body.empty() && static_cast<u8>(body[0]) == RemoveDir::kTag; }
+bool Coordinator::frees(std::string_view body) const { return net::isOneOf<RemoveDir, RemoveVolume>(body); }
 
 bool Coordinator::clientsMayAsk(std::string_view body) const {
-    return net::isOneOf<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check>(body);
+    return net::isOneOf<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, MakeVolume, RemoveVolume>(body);
 }
 
 Result<> Coordinator::admit(const store::Reader&, raft::Time now, const raft::Command& c) {
     Request request;
     if (!wire::decode(c.body, request)) return Error(Code::Invalid, "the request does not decode");
     TRY_OK(raft::levelAllows(now, wire::levelOf(request)));
+    TRY_OK(guard(c.limits, request));
     if (std::holds_alternative<SetShards>(request)) return c.server ? Result<>(Ok{}) : net::needsClusterKey();
     if (!c.own && !beginsTransaction(request)) return Error(Code::NotPermitted, "only a coordinator's leader says this");
     if (!c.own && (c.client.value == 0 || c.request.value == 0))
@@ -141,7 +143,9 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
         return;
     }
     if (beginsTransaction(request)) {
-        if (auto ok = checkRequest(request); !ok) {
+        Result<> ok = guard(c.limits, request);
+        if (ok) ok = checkRequest(request);
+        if (!ok) {
             out.answer = raft::Answer{ok.error(), {}};
             return;
         }
@@ -153,8 +157,12 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
         Txn row;
         row.client = c.client;
         row.request = c.request;
-        row.body.value = c.body;
-        if (std::holds_alternative<MakeDir>(request)) {
+        row.body.value = wire::encode(request);
+        if (c.limits) row.confined_to = c.limits->volume;
+        const bool makes_volume = std::holds_alternative<MakeVolume>(request);
+        meta.volumes = meta.volumes || makes_volume || !row.confined_to.none();
+        if (makes_volume || std::holds_alternative<MakeDir>(request)) {
+            row.locks_first = meta.volumes;
             const u64 counter = ++meta.last_directory;
             row.dir = InodeId::make(InodeType::kDirectory, counter, shardOfDirectory(t, counter, meta.config.shards));
         }
@@ -193,6 +201,8 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
     auto row = Txns::get(t, {id});
     if (!row || row->step != step || !row->started) return;
     touch(id);
+    // A recovery has lost the making of the first volume. This directory is refused, and the next one is made.
+    if (error.code == Code::CrossDevice && !row->dir.none() && !std::exchange(meta.volumes, true)) Metas::put(t, {}, meta);
     took(*row, error, reply, now);
     const Due next = due(*row);
     if (next.what == Due::What::kWalk && !row->wants_move) {
@@ -241,6 +251,7 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
 std::optional<raft::Answer> Coordinator::query(const store::Reader& r, raft::Time, const raft::Command& c, bool) {
     Request request;
     if (!wire::decode(c.body, request)) return raft::Answer{Code::Invalid, {}};
+    if (auto allowed = guard(c.limits, request); !allowed) return raft::Answer{allowed.error(), {}};
     if (const auto* check = std::get_if<Check>(&request)) return raft::answerOf(checkNow(r, *check));
     if (!std::holds_alternative<Pending>(request)) return raft::Answer{Code::Invalid, {}};
     Pending::Reply reply;
@@ -324,6 +335,7 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
     step.step = row->step;
     step.watermark = lowestUnfinished(r);
     step.action = next.send.action;
+    step.confined_to = row->confined_to;
     leader.call(groupOf(next.send.to), wire::encode(shard::Request{step}), track(id, row->step));
 }
 

@@ -9,8 +9,7 @@ namespace skua::cdc {
 namespace {
 
 template <class T>
-inline constexpr bool kBegins = std::is_same_v<T, MakeDir> || std::is_same_v<T, RemoveDir> || std::is_same_v<T, Rename> ||
-                                std::is_same_v<T, Link> || std::is_same_v<T, Exchange> || std::is_same_v<T, UndeleteDir>;
+inline constexpr bool kBegins = Among<T, MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, MakeVolume, RemoveVolume>;
 
 // Calls f with the request of a row; only kinds that begin transactions are in rows.
 template <class F>

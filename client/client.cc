@@ -49,6 +49,7 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
       spanBudget(options.span_budget),
       readAheadBudget(options.read_ahead_budget) {
     metadata.reservations().setLife(options.reservation_s);
+    services.setKeys(blockKeys);
     services.setReport([this](BlockServiceId service, BlockId block) { return reportBadBlock(metadata, service, block); });
     metadata.setMend([this](ReservationId reservation, ContentId content, std::vector<shard::SpanWithProofs>& spans) {
         return mendSpans(*this, reservation, content, spans);
@@ -59,6 +60,13 @@ Task<Result<>> Client::start(u64 limit_ns) {
     cluster.start();
     auto arrived = co_await cluster.waitForMap(limit_ns);
     co_return arrived;
+}
+
+Task<Result<>> Client::learnLimits() {
+    const registry::GetOwnKey ask;
+    CO_TRY(const auto own, co_await metadata.caller().query(kRegistryGroup, ask));
+    if (own.limits) metadata.setLimits(std::make_shared<const net::Limits>(*own.limits));
+    co_return Ok{};
 }
 
 void Client::stop() {

@@ -15,6 +15,7 @@
 #include "client/map/cluster.h"
 #include "client/map/services.h"
 #include "client/meta/metadata.h"
+#include "client/meta/shard_keys.h"
 #include "client/space/claims.h"
 #include "client/space/space_wait.h"
 
@@ -62,6 +63,8 @@ public:
 
     // Fetches the first map and starts what runs in the background.
     Task<Result<>> start(u64 limit_ns);
+    // For a named key, after start() and before anything else: asks the registry for the key's limits.
+    Task<Result<>> learnLimits();
     void stop();
     Task<> stopped();
 
@@ -78,6 +81,7 @@ public:
     Cluster cluster;
     Services services;
     Metadata metadata;
+    ShardKeys blockKeys{metadata};
     BufferPool blocks; // of 4 MiB: one block being written
     Budget spanBudget, readAheadBudget;
     Claims claims{*this};

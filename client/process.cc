@@ -53,8 +53,9 @@ Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
             why = e.detail.empty() ? e.message() : e.detail;
             const bool other = why.find(net::kOfAnotherCluster) != why.npos;
             look.other_cluster = look.other_cluster || other;
-            look.refused = look.refused || e.code == Code::Denied;
-            look.hopeless = look.hopeless && (other || e.code == Code::Denied || e.code == Code::NotSupported);
+            const bool refused = e.code == Code::Denied || why.contains(net::kIsSuspended);
+            look.refused = look.refused || refused;
+            look.hopeless = look.hopeless && (other || refused || e.code == Code::NotSupported);
         } else {
             net::GroupReply reply;
             const bool understood = wire::decode(answer->body, reply);
@@ -87,6 +88,20 @@ Error noMap(const Given& given, const Look& look) {
             "majority (docs/recovery.md)");
 }
 
+// Sets `file`.
+Result<net::Credentials> credentialsOf(const Config& config, const std::string& administrator, std::string& file) {
+    if (!administrator.empty()) {
+        TRY(file, config.clusterKey());
+        TRY(const net::Keys keys, net::Keys::load(file));
+        return net::Credentials::server(keys, administrator);
+    }
+    file = config.path("key");
+    if (file.empty())
+        return Error(Code::NotFound, (config.file().empty() ? "SKUA_KEY" : config.file()) +
+                                         ": `key` is missing; it names the file with the client's key");
+    return net::Credentials::loadClient(file);
+}
+
 } // namespace
 
 Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
@@ -109,13 +124,11 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
     given.registry = client.registry;
     given.registry_from = options.registry.empty() ? config.source("registry") : "--registry";
     TRY_OK(net::checkRegistry(options.registry, config));
-    const std::string key = config.path("key");
-    if (key.empty())
-        return Error(Code::NotFound, (config.file().empty() ? "SKUA_KEY" : config.file()) +
-                                         ": `key` is missing; it names the file with the client's key");
-    given.key = key;
-    TRY(net::Credentials credentials, net::Credentials::loadClient(key));
-    TRY_OK(config.checkCluster("key", credentials.cluster, options.registry));
+    const char* const setting = options.administrator.empty() ? "key" : "cluster_key";
+    TRY(net::Credentials credentials, credentialsOf(config, options.administrator, given.key));
+    TRY_OK(config.checkCluster(setting, credentials.cluster, options.registry));
+    process->credentials_ = credentials;
+    if (options.administrator.empty()) options.pool.key_file = given.key;
     while (client.client.value == 0) client.client = ClientId{randomFromKernel()};
     client.seed = randomFromKernel();
     if (options.loops == 0) { TRY(options.loops, loopCount(config, usableProcessors())); }
@@ -155,6 +168,7 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
         options.waiting(look.why);
         told = true;
     }
+    if (net::isNamed(process->credentials_.version)) TRY_OK(process->run(process->client_->learnLimits()));
     return process;
 }
 

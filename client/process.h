@@ -23,6 +23,7 @@ namespace skua::client {
 struct ProcessOptions {
     std::string config;                // --config; empty: searched
     std::vector<std::string> registry; // --registry; empty: from the configuration
+    std::string administrator;         // not empty: the process shows the cluster's key under this name, and no client's key
     RingOptions ring;
     unsigned loops = 0; // event loops that move data; 0: from the configuration, or by the machine
     net::PoolOptions pool;
@@ -45,6 +46,7 @@ public:
     Loops& loops() { return *loops_; }
     net::Pool& pool() { return *pool_; }
     Client& client() { return *client_; }
+    const net::Credentials& credentials() const { return credentials_; } // as they were at the start
     const Config& config() const { return config_; }
 
     template <class T>
@@ -56,6 +58,7 @@ private:
     Process() = default;
     Task<> readAgain();
     Config config_;
+    net::Credentials credentials_;
     std::unique_ptr<Ring> ring_;
     std::unique_ptr<Loops> loops_;
     std::unique_ptr<net::Pool> pool_;

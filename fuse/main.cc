@@ -7,6 +7,7 @@
 // Under the names umount.fuse.skua (system_mount.h) and skua-guard (guard.h), it does other jobs.
 #include <fcntl.h>
 #include <sched.h>
+#include <sys/mount.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -296,6 +297,11 @@ int serveMount(Settings& settings) {
     Waiting waiting(settings.waiting_file); // outlives the client, which tells it
     auto process = client::Process::make(options);
     if (!process) return fail(settings, process.error());
+    if (const auto& limits = (*process)->client().metadata.limits(); limits && !limits->has(net::Right::kWrite)) {
+        log::info("mounts read-only, because its key lacks the right 'write' key={}", limits->key);
+        settings.mount.read_only = true;
+        settings.mount.flags |= MS_RDONLY;
+    }
     Ring& ring = (*process)->ring();
     Signals signals(ring);
     (void)(*process)->loops().start(); // now, so that they are not pinned; the mount also works with fewer

@@ -19,6 +19,7 @@
 #include "core/base/random.h"
 #include "core/base/result.h"
 #include "core/base/version.h"
+#include "core/net/rights.h"
 #include "core/store/kv.h"
 #include "core/wire/codec.h"
 
@@ -52,9 +53,10 @@ inline Result<> levelAllows(Time now, u32 needed) {
 struct Command {
     ClientId client; // 0: from a server, or the leader's own
     RequestId request;
-    bool server = false;   // the sender proved to be a server of this cluster, or it is the leader's own
-    bool own = false;      // the leader's own proposal (Leader::propose): never from a socket
-    std::string_view body; // the service's Request variant
+    bool server = false;     // the sender proved to be a server of this cluster, or it is the leader's own
+    bool own = false;        // the leader's own proposal (Leader::propose): never from a socket
+    std::string_view body;   // the service's Request variant
+    net::LimitsPtr limits{}; // of the sender's key
 };
 
 struct Answer {

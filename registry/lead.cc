@@ -74,6 +74,7 @@ void Registry::lead(const store::Reader& r, raft::Time now, raft::Leader& leader
     spreadLeaders(r, now, leader);
     nameClocks(r, now, leader);
     raiseLevel(r, now, leader);
+    keys_.lead(r, now, leader);
     growth_.lead(r, meta, summaries_, now, leader, lastToken_);
 }
 

@@ -25,6 +25,12 @@ std::size_t membersNamed(const Common& common) {
     return named ? named->size() : 1;
 }
 
+raft::Act actOf(std::string_view request) {
+    using namespace registry;
+    return raft::actIfOneOf<SetDisk, SetDefaultPolicy, ReplaceServer, AbandonCopies, Upgrade, AddShards, AddKey, RotateKey,
+                            RevokeKey, ResumeKeys, RaiseKeySettings>(request);
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -67,7 +73,7 @@ int main(int argc, char** argv) {
     raft::HostRole role;
     role.kind = "registry";
     role.role = registry::ServerRole::kRegistry;
-    role.answerLevel = wire::RepliesOf<registry::Request>::levelOf;
+    role.requests = {wire::RepliesOf<registry::Request>::levelOf, raft::NamesOf<registry::Request>::nameOf, actOf};
     const registry::DeadSettings dead{dead_after_s * kSecond, most_dead};
     role.machine = [dead](GroupId, const net::Keys&) { return registry::machineWithBackup(dead); };
     if (format) {

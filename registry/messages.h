@@ -12,6 +12,7 @@
 #include "core/net/transport.h"
 #include "core/wire/codec.h"
 #include "raft/messages.h"
+#include "registry/key_messages.h"
 
 namespace skua::registry {
 
@@ -145,8 +146,9 @@ struct Heartbeat {
     struct Reply {
         MapVersion version;
         std::optional<Work> work{}; // for block servers; none: any shard may have work
-        FIELDS(version, work)
-        GROWN(8, 1)
+        net::KeyVersion keys{};
+        FIELDS(version, work, keys)
+        GROWN(8, 1, 9, 2)
     };
 };
 // Answers when the version is newer than `since` (or at once with wait false).
@@ -373,7 +375,8 @@ struct OpenShards {
 
 using Request =
     std::variant<Register, RegisterDisk, Heartbeat, GetMap, SetDisk, SetDefaultPolicy, SetGroup, ReplaceServer, AbandonCopies,
-                 Check, Announce, GetLevels, Upgrade, Decide, DropServer, SetLevel, GetChanges, GetShards, AddShards, OpenShards>;
+                 Check, Announce, GetLevels, Upgrade, Decide, DropServer, SetLevel, GetChanges, GetShards, AddShards, OpenShards,
+                 GetKeys, GetOwnKey, AddKey, RotateKey, RevokeKey, ResumeKeys, RaiseKeySettings, ExpireKeys>;
 
 // Format's config for the registry's own group.
 struct RegistryConfig {
@@ -384,8 +387,9 @@ struct RegistryConfig {
     Policy policy;
     std::vector<ServerRow> registries; // its own members; their addresses come with their registration
     bool awaits_restore = false;       // `skua admin restore` has made it, and it registers no disk before it has the backup's
-    FIELDS(cluster, shards, replicas, local, policy, registries, awaits_restore)
-    GROWN(6, 6)
+    net::KeyList keys{};               // the first ones
+    FIELDS(cluster, shards, replicas, local, policy, registries, awaits_restore, keys)
+    GROWN(6, 6, 9, 7)
 };
 // The registry's row with this key begins with its RegistryConfig (registry/schema.h:Meta).
 inline constexpr char kMetaTable = 'm';
@@ -423,7 +427,9 @@ inline constexpr const char* kMapFile = "skua map"; // core/data/summed_file.h
 struct KnownCluster {
     u32 level = kOldestLevel; // of the folder
     ClusterMap map;
-    FIELDS(level, map)
+    net::KeyList keys{};
+    FIELDS(level, map, keys)
+    GROWN(9, 2)
 };
 // Format's config for such a registry, instead of RegistryConfig. It has one member; other servers join it.
 inline constexpr const char* kRebuilt = "rebuilt";

@@ -1,6 +1,7 @@
 // A registry that takes the place of one that was lost completely. What it knows comes from a map that a server had kept. Then
 // servers and disks register again, and the leader of each group reports its members.
 #include <algorithm>
+#include "registry/keys.h"
 #include "registry/ops/apply.h"
 
 namespace skua::registry {
@@ -49,6 +50,7 @@ void rebuild(store::Transaction& rows, const RebuiltConfig& config) {
     meta.last_disk.value += kMostLost;
     Raised::put(rows, {}, {Incarnation{highest.value + kMostLost}});
     if (config.known.level > kOldestLevel) ClusterLevel::put(rows, {}, {config.known.level, config.known.level});
+    keys::adopt(rows, config.known.keys);
     Metas::put(rows, {}, meta);
 }
 

@@ -83,6 +83,25 @@ struct AddingRow {
     FIELDS(shards, policy)
 };
 using Adding = store::Table<'a', MetaKey, AddingRow>;
+// Named keys (keys.h).
+struct KeyName {
+    std::string name;
+    FIELDS(name)
+};
+using NamedKeys = store::Table<'k', KeyName, net::KeyRow>;
+struct ChangeNumber {
+    u64 number = 0;
+    FIELDS(number)
+};
+using KeyChanges = store::Table<'c', ChangeNumber, KeyName>; // the last change of each key
+struct KeyMeta {
+    net::KeySettings settings;
+    u64 changes = 0;
+    u64 whole_since = 0; // rows were erased with this change
+    u32 count = 0;       // of keys, with those that have ended
+    FIELDS(settings, changes, whole_since, count)
+};
+using KeyMetas = store::Table<'y', MetaKey, KeyMeta>;
 // No recovery (Registry::recovered) loses so many registrations.
 inline constexpr u32 kMostLost = 1000;
 using Metas = store::Table<'m', MetaKey, Meta>;

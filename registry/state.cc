@@ -7,13 +7,17 @@
 namespace skua::registry {
 
 namespace {
-template <class T, class... Others>
-constexpr bool kIsOneOf = (std::is_same_v<T, Others> || ...);
 template <class T>
-constexpr bool kLogged = !kIsOneOf<T, GetMap, GetChanges, GetShards, Check, GetLevels, Heartbeat, Announce, Upgrade>;
+constexpr bool kLogged =
+    !Among<T, GetMap, GetChanges, GetShards, Check, GetLevels, GetKeys, GetOwnKey, Heartbeat, Announce, Upgrade>;
+template <class Op>
+constexpr u32 firstLevelOf() {
+    if constexpr (requires { Op::kSince; }) return Op::kSince;
+    else return kOldestLevel;
+}
 bool leadersOwn(const Request& r) {
     return std::holds_alternative<Decide>(r) || std::holds_alternative<DropServer>(r) || std::holds_alternative<SetLevel>(r) ||
-           std::holds_alternative<OpenShards>(r);
+           std::holds_alternative<OpenShards>(r) || std::holds_alternative<ExpireKeys>(r);
 }
 } // namespace
 
@@ -71,6 +75,8 @@ raft::StateMachine::Class Registry::classify(std::string_view body) const {
         case GetMap::kTag:
         case GetChanges::kTag:
         case GetShards::kTag:
+        case GetKeys::kTag:
+        case GetOwnKey::kTag:
         case Check::kTag:
         case GetLevels::kTag: return Class::kQuery;
         case Heartbeat::kTag:
@@ -84,7 +90,7 @@ raft::StateMachine::Class Registry::classify(std::string_view body) const {
 
 // A mount neither registers nor has heartbeats.
 bool Registry::clientsMayAsk(std::string_view body) const {
-    return net::isOneOf<GetMap, GetChanges, GetShards, Check, GetLevels>(body);
+    return net::isOneOf<GetMap, GetChanges, GetShards, Check, GetLevels, GetOwnKey>(body);
 }
 
 bool Registry::routine(std::string_view body) const { return net::isOneOf<GetMap, GetChanges, GetShards>(body); }
@@ -99,7 +105,7 @@ Result<> Registry::admit(const store::Reader& r, raft::Time now, const raft::Com
     if (!wire::decode(c.body, request)) return Error(Code::Invalid, "the request does not decode");
     if (leadersOwn(request) && !c.own) return Error(Code::NotPermitted, "only a registry's leader decides");
     if (!c.server && !clientsMayAsk(c.body)) return net::needsClusterKey();
-    TRY_OK(raft::levelAllows(now, std::holds_alternative<AddShards>(request) ? AddShards::kSince : kOldestLevel));
+    TRY_OK(raft::levelAllows(now, std::visit([]<class Op>(const Op&) { return firstLevelOf<Op>(); }, request)));
     if (std::holds_alternative<AddShards>(request)) return admitShards(r, now.age);
     if (const auto* server = std::get_if<Register>(&request)) registered_[server->name] = now.age;
     if (const auto* replace = std::get_if<ReplaceServer>(&request)) return admitReplacement(r, now.age, *replace);
@@ -135,7 +141,15 @@ void Registry::apply(store::Transaction& t, raft::Time now, const raft::Command&
 std::optional<raft::Answer> Registry::query(const store::Reader& r, raft::Time now, const raft::Command& c, bool last) {
     Request request;
     if (!wire::decode(c.body, request)) return raft::Answer{Code::Invalid, {}};
-    if (std::holds_alternative<Check>(request)) return raft::Answer{{}, wire::encode(Check::Reply{problems(r)})};
+    if (std::holds_alternative<Check>(request)) {
+        const Result<> allowed = c.limits ? c.limits->needAllVolumes() : Ok{};
+        return allowed ? raft::Answer{{}, wire::encode(Check::Reply{problems(r)})} : raft::Answer{allowed.error(), {}};
+    }
+    if (const auto* get = std::get_if<GetKeys>(&request))
+        return raft::Answer{{}, wire::encode(keys::listSince(r, metaOf(r).version.epoch, get->since))};
+    if (std::holds_alternative<GetOwnKey>(request))
+        return raft::Answer{
+            {}, wire::encode(GetOwnKey::Reply{c.limits ? std::optional(*c.limits) : std::nullopt, keys::settingsOf(r)})};
     if (std::holds_alternative<GetLevels>(request)) return raft::Answer{{}, wire::encode(levels_.report(r, now.age))};
     if (std::holds_alternative<GetShards>(request)) return raft::answerOf(shards(r, now));
     if (const auto* get = std::get_if<GetChanges>(&request)) return changes(r, now.age, *get, last);
@@ -225,6 +239,7 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
     const Meta meta = metaOf(r);
     Heartbeat::Reply reply;
     reply.version = meta.version;
+    reply.keys = keys::versionOf(r, meta.version.epoch);
     if (server->role == ServerRole::kBlocks && now.has(Feature::kSummaries))
         reply.work = summaries_.work(meta.config.shards, now.age);
     return {{}, wire::encode(reply)};
@@ -298,6 +313,7 @@ void Registry::stopped() {
     hints_ = HintFeed();
     summaries_ = {};
     growth_ = {};
+    keys_ = {};
 }
 
 void Registry::format(store::Transaction& t, raft::Time, std::string_view config) {
@@ -315,6 +331,7 @@ void Registry::format(store::Transaction& t, raft::Time, std::string_view config
     }
     if (!own.members.empty()) Groups::put(t, {kRegistryGroup}, own);
     meta.config.registries.clear(); // they are rows now
+    keys::adopt(t, std::exchange(meta.config.keys, {}));
     Metas::put(t, {}, meta);
 }
 
@@ -323,6 +340,7 @@ void Registry::recovered(store::Transaction& t) {
     meta.version = {meta.version.epoch + 1, 1};
     meta.last_server.value += kMostLost;
     meta.last_disk.value += kMostLost;
+    keys::suspendAll(t);
     Metas::put(t, {}, meta);
 }
 

@@ -12,6 +12,7 @@
 #include "raft/state_machine.h"
 #include "registry/feeds.h"
 #include "registry/growth.h"
+#include "registry/keys.h"
 #include "registry/levels.h"
 #include "registry/moves.h"
 #include "registry/schema.h"
@@ -115,6 +116,7 @@ private:
     HintFeed hints_;
     Summaries summaries_;
     Growth growth_;
+    keys::Watch keys_;
     std::set<ServerId> clocksOff_;     // named as such
     bool unknownGroups_ = false;       // servers have them, of another registry
     BlockServiceId unknownDisk_;       // the highest number that a disk has come with

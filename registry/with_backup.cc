@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include "raft/replica/with_backup.h"
+#include "registry/keys.h"
 #include "registry/ops/apply.h"
 
 namespace skua::registry {
@@ -78,6 +79,10 @@ Result<> restoreDisks(Context& c, const backup::RestoreDisks& op) {
         Disks::put(c.rows, {row.disk.id}, row);
     }
     c.meta.last_disk = BlockServiceId{std::max(c.meta.last_disk, old.last_disk).value + kMostLost};
+    net::KeyList keys;
+    TRY_OK(eachOf<NamedKeys>(op.rows, [&](const net::KeyRow& row) { keys.keys.push_back(row); }));
+    TRY_OK(eachOf<KeyMetas>(op.rows, [&](const KeyMeta& row) { keys.settings = row.settings; }));
+    keys::adopt(c.rows, keys);
     c.meta.config.policy = old.config.policy;
     c.meta.config.awaits_restore = false;
     c.meta.version = std::max(MapVersion{c.meta.version.epoch, c.meta.version.number + 1}, version);

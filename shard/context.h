@@ -22,7 +22,11 @@ struct Reading {
     bool server = false;
     const ShardConfig& config;
     const net::Keys& keys;
-    const Disks* disks = nullptr; // on a leader; null in apply()
+    const Disks* disks = nullptr;        // on a leader; null in apply()
+    const net::Limits* limits = nullptr; // of the sender's key
+
+    // To which the sender is confined.
+    InodeId volume() const { return limits ? limits->volume : InodeId{}; }
 };
 
 struct Context {
@@ -39,10 +43,11 @@ struct Context {
     bool filed = false;                  // something is to be done later: perhaps earlier than all before
     Wall decided{};                      // in a batch: when the client decided this operation
     bool hurried = false;                // kShortSafeAge applies
+    const net::Limits* limits = nullptr; // of the sender's key
 
     // The time that inodes get. Past versions and their retention always use the entry's time.
     Wall stamp() const { return decided == Wall{} ? now.wall : decided; }
-    Reading reading() const { return {rows, now, client, server, config, keys}; }
+    Reading reading() const { return {rows, now, client, server, config, keys, nullptr, limits}; }
 };
 
 // Does an inode (or content) live here?

@@ -5,6 +5,20 @@
 
 using namespace skua;
 
+namespace {
+
+// After a change of a policy, the client tells every directory below.
+raft::Act actOf(std::string_view request) {
+    raft::Act act = raft::actIfOneOf<shard::PurgeNow, shard::SetPolicy, shard::JoinQuota>(request);
+    if (act.text.empty()) return act;
+    shard::SetPolicy set;
+    act.routine = net::isOneOf<shard::JoinQuota>(request) ||
+                  (net::isOneOf<shard::SetPolicy>(request) && wire::decode(request.substr(1), set) && !set.own);
+    return act;
+}
+
+} // namespace
+
 int main(int argc, char** argv) {
     Flags flags("skua-shard", "Runs a metadata server, which keeps directories and attributes of files.");
     raft::HostOptions options;
@@ -19,7 +33,7 @@ int main(int argc, char** argv) {
     role.kind = "shard";
     role.role = registry::ServerRole::kShard;
     const auto disks = std::make_shared<shard::Disks>();
-    role.answerLevel = wire::RepliesOf<shard::Request>::levelOf;
+    role.requests = {wire::RepliesOf<shard::Request>::levelOf, raft::NamesOf<shard::Request>::nameOf, actOf};
     role.machine = [disks](GroupId group, const net::Keys& keys) { return shard::machineWithBackup(group, keys, disks); };
     role.mapped = [disks](const registry::ClusterMap& map) { disks->install(map); };
     role.hinted = [disks](const std::vector<registry::DiskHint>& hints, bool tight) {

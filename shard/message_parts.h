@@ -77,10 +77,22 @@ struct PastContent {
     ContentId content;
     FIELDS(until, size, mtime, purge, content)
 };
+// Shows that a shard has given these ids to a client of the sender's volume (GetWriteKey).
+struct OwnRange {
+    u64 first = 0;
+    u32 count = 0;
+    Mac key{};
+    FIELDS(first, count, key)
+};
+
 // A shard's totals as it keeps them (what they are: Usage). Signed: differences are added.
 struct TotalsRow {
     i64 inodes = 0, files = 0, directories = 0, bytes = 0, past_bytes = 0, garbage_blocks = 0;
     FIELDS(inodes, files, directories, bytes, past_bytes, garbage_blocks)
+    TotalsRow& operator+=(const TotalsRow& more) {
+        fields([&](auto&... sum) { more.fields([&](const auto&... n) { ((sum += n), ...); }); });
+        return *this;
+    }
 };
 
 } // namespace skua::shard

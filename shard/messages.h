@@ -18,6 +18,7 @@
 #include "shard/repair_messages.h"
 #include "shard/space_messages.h"
 #include "shard/steps.h"
+#include "shard/volume_messages.h"
 
 namespace skua::shard {
 
@@ -34,7 +35,7 @@ struct ReserveIds {
         ReservationId reservation;
         u64 first = 0; // counters first .. first + count - 1 of this shard
         u32 count = 0;
-        ReadKey key_of_first{}; // read key of content `first`; others by asking Spans/Open
+        ReadKey key_of_first{}; // no client uses it; zero from level 9 on
         FIELDS(reservation, first, count, key_of_first)
     };
 };
@@ -581,7 +582,9 @@ struct Step {
     u32 step = 0;
     TxnId watermark; // every transaction below it is finished
     StepAction action;
-    FIELDS(txn, step, watermark, action)
+    InodeId confined_to{}; // the volume of the key that began the transaction
+    FIELDS(txn, step, watermark, action, confined_to)
+    GROWN(9, 4)
     using Reply = Done;
 };
 
@@ -621,7 +624,7 @@ using Request =
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
                  ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                 CountUncommitted, TakeLease, LeasedNames, FindGarbage, SetShardCount>;
+                 CountUncommitted, TakeLease, LeasedNames, FindGarbage, SetShardCount, GetWriteKey, GetVolumes, RankVolumes>;
 
 // Format's config.
 struct ShardConfig {

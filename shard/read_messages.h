@@ -69,7 +69,9 @@ struct Spans {
     Generation generation; // Stale, unless only patches came since; the reply includes those
     u64 from = 0;          // file offset
     u32 limit = 0;         // of spans, and of patched pages (16..256)
-    FIELDS(content, generation, from, limit)
+    OwnRange range{};      // with limit 0: a confined key needs it for a content that is not committed
+    FIELDS(content, generation, from, limit, range)
+    GROWN(9, 4)
     struct Reply {
         std::vector<SpanRecord> spans;
         bool more = false;
@@ -205,6 +207,7 @@ struct TakeGarbage {
         FIELDS(blocks)
     };
 };
+// Of the whole shard. A confined key gets that of its volume.
 struct Usage {
     MESSAGE(16, Usage)
     FIELDS()
@@ -222,7 +225,9 @@ struct Usage {
 struct Check {
     MESSAGE(17, Check)
     Bytes cursor;
-    FIELDS(cursor)
+    bool volumes = false; // the sender knows the facts about volumes
+    FIELDS(cursor, volumes)
+    GROWN(9, 1)
     struct Reply {
         std::vector<std::string> problems;
         std::vector<std::string> facts;
@@ -246,13 +251,17 @@ struct GetPolicy {
 struct CheckTotals {
     MESSAGE(19, CheckTotals)
     Bytes cursor;
-    FIELDS(cursor)
+    bool volumes = false; // fill in the two digests
+    FIELDS(cursor, volumes)
+    GROWN(9, 1)
     struct Reply {
         TotalsRow counted; // in this part
         TotalsRow kept;    // what the totals say now
         u64 changes = 0;
         Bytes cursor;
-        FIELDS(counted, kept, changes, cursor)
+        u64 counted_volumes = 0, kept_volumes = 0; // digests of the volumes' totals, which add up; the second comes last
+        FIELDS(counted, kept, changes, cursor, counted_volumes, kept_volumes)
+        GROWN(9, 4)
     };
 };
 // Open of the file that a name refers to, which the caller knows as `inode`. Stale: the name refers to another inode, or to

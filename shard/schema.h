@@ -9,6 +9,8 @@
 //   B  content                          SmallRow                small_contents.cc
 //   P  content window page              PatchedPage             patches.cc
 //   W  content window                   WindowRow               patches.cc
+//   O  content                          VolumeKey               inodes.cc
+//   Y  volume                           TotalsRow               totals.cc
 //   Q  root shard                       QuotaRow                quotas.cc
 //   C  client                           ClaimRow                ops/claim_space.cc
 //   R                                   ReplacedTotalRow        span_rows.cc
@@ -77,9 +79,10 @@ struct Inode {
     bool apart = false;        // the current content's bytes are in a SmallRow
     u64 lease = 0;             // of a directory: the session that holds its lease, as long as that session has a row
     InodeId quota;             // the root of the quota that it counts towards; directories have it in their policy
+    InodeId volume;            // its top directory; none: the root volume. It never changes
     FIELDS(mode, uid, gid, nlink, pins, atime, mtime, ctime, birth, size, stored, content, generation, inline_bytes, directory,
-           target, device, xattrs, apart, lease, quota)
-    GROWN(4, 18, 5, 20)
+           target, device, xattrs, apart, lease, quota, volume)
+    GROWN(4, 18, 5, 20, 9, 21)
 };
 struct InodeKey {
     InodeId inode;
@@ -185,8 +188,9 @@ struct PastContentRow {
     Age not_before;
     Due filed;
     bool apart = false; // as in Inode
-    FIELDS(content, generation, size, stored, mtime, inline_bytes, purge, not_before, filed, apart)
-    GROWN(4, 9)
+    InodeId volume{};   // likewise
+    FIELDS(content, generation, size, stored, mtime, inline_bytes, purge, not_before, filed, apart, volume)
+    GROWN(4, 9, 9, 10)
 };
 struct PastContentKey {
     InodeId inode;
@@ -236,6 +240,13 @@ struct ContentKey {
     FIELDS(content)
 };
 using Staged = store::Table<'t', ContentKey, StagedRow>;
+
+// Of a content outside the root volume, from when an inode first has spans in it until it begins to die.
+struct VolumeKey {
+    InodeId volume;
+    FIELDS(volume)
+};
+using ContentVolumes = store::Table<'O', ContentKey, VolumeKey>;
 
 // The bytes of a small content that are too many for the inode's own row, which is written anew with every chmod.
 struct SmallRow {
@@ -407,9 +418,11 @@ struct LeaseSessionKey {
 struct LeaseSessionRow {
     ClientId client;
     Age until;
-    u64 batches = 0; // the number of the last one that was applied
-    Due filed;       // its expiry row
-    FIELDS(client, until, batches, filed)
+    u64 batches = 0;  // the number of the last one that was applied
+    Due filed;        // its expiry row
+    InodeId volume{}; // of all its directories, so that the holder never decides a rename between volumes
+    FIELDS(client, until, batches, filed, volume)
+    GROWN(9, 4)
 };
 using LeaseSessions = store::Table<'K', LeaseSessionKey, LeaseSessionRow>;
 
@@ -514,6 +527,7 @@ struct PurgedRow {
 };
 using Purged = store::Table<'y', OnlyKey, PurgedRow>;
 using Totals = store::Table<'u', OnlyKey, TotalsRow>;
+using TotalsOfVolumes = store::Table<'Y', VolumeKey, TotalsRow>; // parts of Totals; the rest is the root volume's
 struct ReplacedTotalRow {
     u64 bytes = 0;
     Age last; // when blocks were last replaced

@@ -6,6 +6,7 @@
 #include "core/net/rights.h"
 #include "core/wire/level.h"
 #include "raft/replica/backup.h"
+#include "shard/access/guard.h"
 #include "shard/content/patches.h"
 #include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
@@ -59,8 +60,8 @@ raft::Answer run(Context& ctx, const Op& op) {
 
 // The leader answers these from its memory, which they change.
 template <class Op>
-constexpr bool kFromMemory =
-    std::is_constructible_v<std::variant<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves>, Op>;
+constexpr bool kFromMemory = std::is_constructible_v<
+    std::variant<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves, RankVolumes>, Op>;
 
 // Only for the rows that it reads.
 void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& command, const net::Keys& keys) {
@@ -69,6 +70,8 @@ void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& com
     if (!config || !wire::decode(command.body, request)) return;
     std::vector<raft::LateAnswer> late;
     Context ctx{rows, now, command.client, command.request, command.server, command.own, *config, keys, late, {}, {}};
+    ctx.limits = command.limits.get();
+    if (!guard(ctx.reading(), request)) return;
     (void)leases::inTheWay(ctx.reading(), request);
     std::visit(
         [&]<class Op>(const Op& op) {
@@ -165,7 +168,8 @@ bool Shard::background(std::string_view body) const {
 }
 
 bool Shard::waitsForRows(std::string_view body) const {
-    return !body.empty() && !net::isOneOf<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves>(body);
+    return !body.empty() &&
+           !net::isOneOf<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves, RankVolumes>(body);
 }
 
 raft::StateMachine::Prefetch Shard::prefetch(raft::Time now, const raft::Command& command) const {
@@ -195,7 +199,7 @@ bool Shard::clientsMayAsk(std::string_view body) const {
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
                         Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                        CountUncommitted, LeasedNames>(body) ||
+                        CountUncommitted, LeasedNames, GetWriteKey, GetVolumes>(body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
                         RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases,
@@ -220,10 +224,15 @@ Result<> Shard::recallLeases(const Reading& reading, const Request& request) {
 Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Command& command) {
     Request request;
     if (!wire::decode(command.body, request)) return kUndecodable;
+    // The coordinator may reach a level a moment earlier, and would take a refusal for the outcome of its step.
+    if (std::holds_alternative<Step>(request) && wire::levelOf(request) == levelFor(Feature::kVolumes) &&
+        !now.has(Feature::kVolumes))
+        return Error(Code::Busy, "this shard has not reached the cluster's level yet");
     TRY_OK(raft::levelAllows(now, wire::levelOf(request)));
     const ShardConfig* c = config(rows);
     if (!c) return kNotFormatted;
-    const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get()};
+    const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get(), command.limits.get()};
+    TRY_OK(guard(reading, request));
     TRY_OK(recallLeases(reading, request));
     return std::visit(
         [&]<class Op>(const Op& op) -> Result<> {
@@ -254,7 +263,8 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
     if (!wire::decode(command.body, request)) return raft::Answer{kUndecodable, {}};
     const ShardConfig* c = config(rows);
     if (!c) return raft::Answer{kNotFormatted, {}};
-    const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get()};
+    const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get(), command.limits.get()};
+    if (auto allowed = guard(reading, request); !allowed) return raft::Answer{allowed.error(), {}};
     if (auto unleased = recallLeases(reading, request); !unleased) return raft::Answer{unleased.error(), {}};
     return std::visit(
         [&]<class Op>(const Op& op) -> std::optional<raft::Answer> {
@@ -293,6 +303,10 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
                 GetMoves::Reply reply;
                 if (leading_) leading_->repairs.fill(reply, now.age);
                 return raft::Answer{{}, wire::encode(reply)};
+            } else if constexpr (std::is_same_v<Op, RankVolumes>) {
+                RankVolumes::Reply reply;
+                if (leading_) reply = leading_->tally.take(op, shardCount(rows, *c), now.age);
+                return raft::Answer{{}, wire::encode(reply)};
             } else if constexpr (Op::kTag < kFirstLogged) {
                 const auto reply = read<Op>(reading, op);
                 if (leading_) noteLook(leading_->watchers, command.client, op, reply);
@@ -316,6 +330,12 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
         return;
     }
     Context ctx{rows, now, command.client, command.request, command.server, command.own, *c, keys_, outcome.late, {}, {}};
+    ctx.limits = command.limits.get();
+    // A missing inode may have been made in another volume since the leader admitted the request.
+    if (auto allowed = guard(ctx.reading(), request); !allowed) {
+        outcome.answer = raft::Answer{allowed.error(), {}};
+        return;
+    }
     // The leader may have admitted it before the lease was granted. A client repeats its request after Locked, but the
     // coordinator would take that for the outcome of its step.
     if (leases::inTheWay(ctx.reading(), request)) {
@@ -441,8 +461,10 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     leading_->quotas.report(rows, config_->shard, now.age, leader, lastToken_);
     if (!disks_) return;
     if (config_->shard == kRoot.shard()) leading_->root_scheme.report(rows, *disks_, now.age, leader, lastToken_);
+    if (now.has(Feature::kVolumes) && disks_->pressure() != Pressure::kNone)
+        leading_->ranks.report(rows, config_->shard, leading_->reclaim.took(), now.age, leader, lastToken_);
     if (now.has(Feature::kQuotas))
-        if (auto sooner = leading_->reclaim.look(rows, *disks_, shardCount(rows, *config_), now.age))
+        if (auto sooner = leading_->reclaim.look(rows, *disks_, leading_->ranks, shardCount(rows, *config_), now.age))
             leader.propose(wire::encode(Request(std::move(*sooner))));
     leading_->repairs.look(rows, *disks_, now.age);
     for (const BlockServiceId disk : leading_->repairs.toRetire(rows, *disks_, now.age))
@@ -516,6 +538,7 @@ void Shard::sendOutbox(const store::Reader& rows, raft::Time now, raft::Leader& 
 void Shard::heard(const store::Reader&, raft::Time now, u64 token, const Result<std::string>& reply, raft::Leader& leader) {
     if (!leading_) return;
     leading_->quotas.heard(token, reply, now.age);
+    leading_->ranks.heard(token, reply, now.age);
     leading_->root_scheme.heard(token, now.age);
     auto call = leading_->calls.find(token);
     if (call == leading_->calls.end()) return;

@@ -48,6 +48,8 @@ struct Leading {
     Repairs repairs;
     QuotaReports quotas;
     Reclaim reclaim;
+    VolumeRanks ranks;
+    VolumeTally tally;
     RootScheme root_scheme;
     locks::Contention contention;
     LockQuestions questions;

@@ -15,7 +15,10 @@ struct CreateDir {
     MESSAGE(1, CreateDir)
     InodeId dir, parent;
     u32 mode = 0, uid = 0, gid = 0;
-    FIELDS(dir, parent, mode, uid, gid)
+    InodeId volume{};      // that of `parent`, or `dir` itself
+    Policy own{}, above{}; // `above` is the parent's, if that is known yet
+    FIELDS(dir, parent, mode, uid, gid, volume, own, above)
+    GROWN(9, 5)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -32,7 +35,9 @@ struct AddEntry {
     InodeId dir;
     std::string name;
     InodeId target;
-    FIELDS(dir, name, target)
+    InodeId volume{}; // CrossDevice: `dir` is in another one
+    FIELDS(dir, name, target, volume)
+    GROWN(9, 3)
     struct Reply {
         Policy resolved; // of `dir`, for the new directory
         FIELDS(resolved)
@@ -48,9 +53,11 @@ struct LockEntry {
     bool absent = false;
     FIELDS(dir, name, expected, absent)
     struct Reply {
-        InodeId there;   // 0: nothing
-        Policy resolved; // of `dir`
-        FIELDS(there, resolved)
+        InodeId there;    // 0: nothing
+        Policy resolved;  // of `dir`
+        InodeId volume{}; // likewise
+        FIELDS(there, resolved, volume)
+        GROWN(9, 2)
     };
 };
 struct UnlockEntry {
@@ -64,7 +71,9 @@ struct UnlockEntry {
 struct CloseDir {
     MESSAGE(6, CloseDir)
     InodeId dir;
-    FIELDS(dir)
+    bool volume = false; // whether it must be the top directory of one, or must not
+    FIELDS(dir, volume)
+    GROWN(9, 1)
     using Reply = Done;
 };
 struct OpenDir {
@@ -102,15 +111,18 @@ struct SetParent {
     InodeId dir, parent;
     Policy resolved;
     InodeId created_in;
-    FIELDS(dir, parent, resolved, created_in)
+    Policy created_below{}; // CreateDir::above
+    FIELDS(dir, parent, resolved, created_in, created_below)
+    GROWN(9, 4)
     using Reply = Done;
 };
 struct AddLink {
     MESSAGE(11, AddLink)
     InodeId inode;
-    InodeId quota{}; // of the directory that gets the name
-    FIELDS(inode, quota)
-    GROWN(5, 1)
+    InodeId quota{};  // of the directory that gets the name
+    InodeId volume{}; // likewise
+    FIELDS(inode, quota, volume)
+    GROWN(5, 1, 9, 2)
     using Reply = Done;
 };
 struct DropLink {
@@ -125,7 +137,9 @@ struct LockPast {
     std::string name;
     Wall until;
     InodeId expected;
-    FIELDS(dir, name, until, expected)
+    InodeId volume{}; // of the directory that gets the name
+    FIELDS(dir, name, until, expected, volume)
+    GROWN(9, 4)
     using Reply = Done;
 };
 struct UnlockPast {

@@ -150,6 +150,7 @@ class Cluster:
         self.env["SKUA_CONFIG"] = os.path.join(self.dir, "skua.conf")
         self.disks, self.shards, self.replicas, self.options = disks, shards, replicas, list(options)
         self.mounted = None
+        self.foreign_mounts = []    # with another configuration file, so `cluster down` does not know them
         if up:
             try:
                 self.up()
@@ -223,6 +224,8 @@ class Cluster:
         require_mount()
         point = tempfile.mkdtemp(prefix="mnt-", dir=self.scratch)
         self.skua("mount", point, "-o", ",".join(options) or "defaults")
+        if not self.env["SKUA_CONFIG"].startswith(self.dir):
+            self.foreign_mounts.append(point)
         return point
 
     def unmount(self):
@@ -232,6 +235,8 @@ class Cluster:
 
     def close(self, keep=False):
         try:
+            for point in self.foreign_mounts:
+                self.skua("umount", "--force", point, check=False, timeout=30)
             if os.path.isdir(self.dir):
                 if self.mounted:
                     self.skua("umount", self.mounted, check=False)

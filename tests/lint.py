@@ -41,7 +41,7 @@ def check_includes(path, text, complain):
         if other is None or other == folder or other in MAY[folder]:
             continue
         role = folder not in CORE
-        if role and target in {r + "/messages.h" for r in ROLES | {"raft"}} | {"registry/map_client.h"}:
+        if role and target in {r + "/messages.h" for r in ROLES | {"raft"}} | {"registry/map_client.h", "registry/key_client.h"}:
             continue
         complain(m.start(), f"{folder} may not include {target}")
 

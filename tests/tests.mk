@@ -81,9 +81,9 @@ sim: $(SIM)
 
 demo: all
 	@tools/demo.sh
-bench: all $(SIM)
+bench: all $(SIM) $(O)/tests/many_keys
 	@python3 tests/bench/bench.py --build $(O)
-bench-record: all $(SIM)
+bench-record: all $(SIM) $(O)/tests/many_keys
 	@python3 tests/bench/bench.py --build $(O) --record
 bench-rig: all
 	@python3 tests/rig/bench.py --build $(O) $(if $(RECORD),--record) $(PARTS)

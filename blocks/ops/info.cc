@@ -4,14 +4,16 @@
 namespace skua::blocks {
 
 template <>
-Task<Result<Info::Reply>> Service::handle(Info request, Call&) {
+Task<Result<Info::Reply>> Service::handle(Info request, Call& call) {
     Info::Reply reply;
     if (request.service.value != 0) {
         CO_TRY(Served* const disk, diskOf(request.service));
         reply.disks.push_back(infoOf(*disk));
-        co_return reply;
+    } else {
+        for (const auto& disk : disks()) reply.disks.push_back(infoOf(*disk));
     }
-    for (const auto& disk : disks()) reply.disks.push_back(infoOf(*disk));
+    if (call.peer.limits && call.peer.limits->confined())
+        for (DiskInfo& disk : reply.disks) disk.path.clear();
     co_return reply;
 }
 

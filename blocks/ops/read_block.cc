@@ -1,6 +1,5 @@
 // ReadBlock: Pages and their sums, as they are on the disk.
 #include "blocks/service.h"
-#include "core/data/receipt.h"
 #include "core/net/address.h"
 
 namespace skua::blocks {
@@ -20,8 +19,6 @@ MakeBuffer sharedMemoryOf(const Service::Call& call, u32 length) {
 template <>
 Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call) {
     CO_TRY(Served* const disk, diskOf(request.service));
-    if (!readKeyHolds(readKeyKey(), request.id.content, request.key))
-        co_return Error(Code::Denied, "the read key is not of this content");
     const bool for_server = call.peer.role == net::Role::kServer; // repair
     if (for_server) co_await disk->background.turn();
     const MakeBuffer shared = sharedMemoryOf(call, request.length);

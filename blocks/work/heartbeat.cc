@@ -170,6 +170,7 @@ Task<Result<>> HeartbeatWorker::heartbeat() {
         }
         co_return reply.error();
     }
+    service_.gate().hear(reply->keys);
     if (reply->version > map_.version) co_await fetchMap();
     const registry::Work* known = cluster_.work();
     const bool more = reply->work && (!known || !std::ranges::includes(known->repairs, reply->work->repairs));

@@ -1,5 +1,7 @@
 #include "blocks/work/workers.h"
 
+#include "registry/key_client.h"
+
 namespace skua::blocks {
 
 Workers::Workers(Ring& ring, net::Transport& transport, Service& service, WorkOptions options)
@@ -11,6 +13,8 @@ void Workers::start() {
     context_.service.onAdded([this] { tendNewDisks(); });
     tendNewDisks();
     context_.ring.spawn(heartbeat_.beat());
+    context_.ring.spawn(registry::followKeys(
+        cluster_.registry(), context_.service.gate(), [this] { keys_.update(); }, [this] { return stopping_.isSet(); }));
     context_.ring.spawn(finder_.find());
     if (options_.repairs) context_.ring.spawn(repair_.repair(rebalance_));
 }
@@ -18,6 +22,7 @@ void Workers::start() {
 void Workers::stop() {
     stopping_.set();
     repair_.wake();
+    context_.service.gate().behind().set();
     cluster_.workHeard().pulse();
     for (GarbageWorker& worker : garbage_) worker.wake();
 }
@@ -33,6 +38,7 @@ void Workers::tendNewDisks() {
         if (options_.scrub_ns) context_.ring.spawn(scrub.beginScrub());
         if (!disk.store->health().damage().empty()) context_.ring.spawn(scrub.reportMissing());
     }
+    keys_.update();
     heartbeat_.announceSoon(); // the disk may have an older format
 }
 

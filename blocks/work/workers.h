@@ -1,6 +1,6 @@
 // Workers: creates the background jobs of a block server, connects them, and starts them. It decides nothing itself.
 //
-//   one for the process   heartbeat.h   repair.h   rebalance.h   garbage.h
+//   one for the process   heartbeat.h   repair.h   rebalance.h   garbage.h   key_copies.h
 //   one for each disk     garbage.h     sweep.h    scrub.h
 //
 // The jobs of the process never wait long for a disk, so a disk that hangs delays no other. A job erases a block only when its
@@ -10,6 +10,7 @@
 
 #include "blocks/work/garbage.h"
 #include "blocks/work/heartbeat.h"
+#include "blocks/work/key_copies.h"
 #include "blocks/work/rebalance.h"
 #include "blocks/work/sweep.h"
 
@@ -33,6 +34,7 @@ private:
     std::deque<GarbageWorker> garbage_; // by disk
     std::deque<SweepWorker> sweeps_;    // by disk
     std::deque<ScrubWorker> scrubs_;    // by disk
+    KeyCopies keys_{context_.service};
     GarbageFinder finder_{context_, garbage_};
     RepairWorker repair_{context_};
     RebalanceWorker rebalance_{context_, repair_};

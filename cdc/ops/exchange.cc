@@ -76,6 +76,8 @@ Result<> Script<Exchange>::took(Txn& t, const Exchange&, const std::string& repl
     (t.phase == 0 ? t.there_a : t.there_b) = locked.there;
     (t.phase == 0 ? t.policy_a : t.policy_b) = locked.resolved;
     if (locked.there.none()) return Code::NotFound;
+    if (t.phase == 0) t.volume_a = locked.volume;
+    TRY_OK(shard::checkSameVolume(t.volume_a, locked.volume));
     if (t.phase == 1) TRY_OK(shard::checkSameQuota(t.policy_a.quota_root, t.policy_b.quota_root));
     return Ok{};
 }

@@ -25,6 +25,7 @@ Next Script<Link>::forward(const Txn& t, const Link& op) {
             shard::AddLink add;
             add.inode = op.inode;
             add.quota = t.policy_a.quota_root;
+            add.volume = t.volume_a;
             return Send{op.inode.shard(), add};
         }
         case 2: {
@@ -52,7 +53,10 @@ Next Script<Link>::backward(const Txn& t, const Link& op) {
 template <>
 Result<> Script<Link>::took(Txn& t, const Link&, const std::string& reply) {
     if (t.phase != 0) return Ok{};
-    if (const auto locked = replyOf<shard::LockEntry::Reply>(reply)) t.policy_a.quota_root = locked->resolved.quota_root;
+    if (const auto locked = replyOf<shard::LockEntry::Reply>(reply)) {
+        t.policy_a.quota_root = locked->resolved.quota_root;
+        t.volume_a = locked->volume;
+    }
     return Ok{};
 }
 

@@ -1,9 +1,27 @@
-// MakeDir: the directory first, then its name: a name never leads nowhere. Its policy comes last, when its parent
-// has told it; by then others know the name, and the directory may be elsewhere (SetParent::created_in).
+// MakeDir, MakeVolume: the directory first, then its name, so that a name never leads nowhere.
+//
+// Once a cluster has volumes, the name is locked before that, and its shard tells the volume and the policy that the directory
+// begins with. Otherwise the policy comes last, when the parent has told it. By then others know the name, and the directory may
+// be elsewhere (SetParent::created_in).
 #include "cdc/ops/script.h"
-#include "core/data/names.h"
 
 namespace skua::cdc {
+
+namespace {
+
+enum Phase : u8 { kLock, kCreate, kName, kPolicy };
+
+Phase phaseOf(const Txn& t) { return static_cast<Phase>(t.phase + (t.locks_first ? 0 : 1)); }
+
+// Txn::policy_b is the parent's policy when the name was locked, and policy_a that when it was added.
+Next create(const Txn& t, const MakeDir& op) {
+    shard::CreateDir create{t.dir, op.dir, op.mode & 07777, op.uid, op.gid};
+    create.volume = t.volume_a;
+    create.above = t.policy_b;
+    return Send{t.dir.shard(), create};
+}
+
+} // namespace
 
 template <>
 std::vector<EntryName> Script<MakeDir>::names(const MakeDir& op) {
@@ -18,50 +36,41 @@ Result<> Script<MakeDir>::check(const MakeDir& op) {
 
 template <>
 Next Script<MakeDir>::forward(const Txn& t, const MakeDir& op) {
-    switch (t.phase) {
-        case 0: {
-            shard::CreateDir create;
-            create.dir = t.dir;
-            create.parent = op.dir;
-            create.mode = op.mode & 07777;
-            create.uid = op.uid;
-            create.gid = op.gid;
-            return Send{t.dir.shard(), create};
-        }
-        case 1: {
-            shard::AddEntry add;
-            add.dir = op.dir;
-            add.name = op.name;
-            add.target = t.dir;
-            return Send{op.dir.shard(), add};
-        }
-        case 2: {
-            if (t.policy_a == Policy{}) return Skip{};
+    switch (phaseOf(t)) {
+        case kLock: return lockEntry(op.dir, op.name, InodeId{}, true);
+        case kCreate: return create(t, op);
+        case kName: return Send{op.dir.shard(), shard::AddEntry{op.dir, op.name, t.dir, t.volume_a}};
+        case kPolicy: {
+            if (t.policy_a == Policy{} || t.policy_a == t.policy_b) return Skip{};
             shard::SetParent set;
             set.dir = t.dir;
             set.parent = op.dir;
             set.resolved = t.policy_a;
             set.created_in = op.dir; // it may be elsewhere by now: renamed as soon as it had its name
+            set.created_below = t.policy_b;
             return Send{t.dir.shard(), set};
         }
-        default: return Finish{};
     }
+    return Finish{};
 }
 
 template <>
-Next Script<MakeDir>::backward(const Txn& t, const MakeDir&) {
-    if (t.phase != 0) return Skip{};
-    shard::DropDir drop;
-    drop.dir = t.dir;
-    return Send{t.dir.shard(), drop};
+Next Script<MakeDir>::backward(const Txn& t, const MakeDir& op) {
+    if (phaseOf(t) == kLock) return unlockEntry(op.dir, op.name);
+    if (phaseOf(t) == kCreate) return Send{t.dir.shard(), shard::DropDir{t.dir}};
+    return Skip{};
 }
 
 template <>
 Result<> Script<MakeDir>::took(Txn& t, const MakeDir&, const std::string& reply) {
-    if (t.phase == 0) {
+    if (phaseOf(t) == kLock) {
+        TRY(const auto locked, replyOf<shard::LockEntry::Reply>(reply));
+        t.volume_a = locked.volume;
+        t.policy_b = locked.resolved;
+    } else if (phaseOf(t) == kCreate) {
         TRY(auto made, replyOf<shard::CreateDir::Reply>(reply));
         t.made = made.attributes;
-    } else if (t.phase == 1) {
+    } else if (phaseOf(t) == kName) {
         // It has its name: an odd reply must not be asked for again, that would be Exists.
         if (auto added = replyOf<shard::AddEntry::Reply>(reply)) t.policy_a = added->resolved;
     }
@@ -70,7 +79,7 @@ Result<> Script<MakeDir>::took(Txn& t, const MakeDir&, const std::string& reply)
 
 template <>
 bool Script<MakeDir>::pointOfNoReturn(const Txn& t, const MakeDir&) {
-    return t.phase == 1;
+    return phaseOf(t) == kName;
 }
 
 template <>

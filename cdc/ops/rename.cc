@@ -89,12 +89,14 @@ Result<> Script<Rename>::took(Txn& t, const Rename& op, const std::string& reply
         TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
         t.there_a = locked.there;
         t.policy_a = locked.resolved;
+        t.volume_a = locked.volume;
         if (locked.there.none()) return Code::NotFound;
         if (sameEntry(op) && op.no_replace) return Error::exists(locked.there);
     } else if (t.phase == 1) {
         TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
         t.there_b = locked.there;
         t.policy_b = locked.resolved;
+        TRY_OK(shard::checkSameVolume(t.volume_a, locked.volume));
         TRY_OK(shard::checkSameQuota(t.policy_a.quota_root, t.policy_b.quota_root));
         if (locked.there.none()) return Ok{};
         if (op.no_replace) return Error::exists(locked.there);

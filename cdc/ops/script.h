@@ -2,6 +2,7 @@
 // of the transaction's row, one file per kind; cdc/state.cc does the rest (log, locks, retries, answers).
 //
 //   MakeDir      0 CreateDir ─ 1 AddEntry ─ 2 SetParent (only where a policy is not the default)
+//                with volumes: 0 LockEntry ─ 1 CreateDir ─ 2 AddEntry ─ 3 SetParent (only if the policy has changed)
 //   RemoveDir    0 LockEntry ─ 1 CloseDir* ─ 2 RemoveEntry
 //   Rename       0 LockEntry from ─ 1 LockEntry to ─ 2 walk up ─ 3 CloseDir* replaced ─ 4 SetParent* ─
 //                5 SetEntry* to ─ 6 RemoveEntry
@@ -72,6 +73,8 @@ CDC_SCRIPT(Rename)
 CDC_SCRIPT(Link)
 CDC_SCRIPT(Exchange)
 CDC_SCRIPT(UndeleteDir)
+CDC_SCRIPT(MakeVolume)
+CDC_SCRIPT(RemoveVolume)
 #undef CDC_SCRIPT
 
 // --- what several scripts share -----------------------------------------------------------------------

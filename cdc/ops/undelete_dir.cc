@@ -28,6 +28,7 @@ Next Script<UndeleteDir>::forward(const Txn& t, const UndeleteDir& op) {
             lock.name = op.name;
             lock.until = op.wall;
             lock.expected = op.inode;
+            lock.volume = t.volume_a;
             return Send{op.dir.shard(), lock};
         }
         case 2: {
@@ -73,6 +74,7 @@ Result<> Script<UndeleteDir>::took(Txn& t, const UndeleteDir&, const std::string
     if (t.phase != 0) return Ok{};
     TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
     t.policy_a = locked.resolved;
+    t.volume_a = locked.volume;
     return Ok{};
 }
 

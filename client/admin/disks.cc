@@ -78,7 +78,7 @@ Task<Result<NamedDisk>> declareDisk(Client& client, std::string text, DiskState 
 Task<Result<std::string>> checkDrain(Client& client, std::vector<NamedDisk> leaving) {
     // If the root's shard is away, the map's scheme is used instead. That one can be a few seconds old.
     const net::CallerLimits usual = limitRequests(client, 3 * kSecond);
-    (void)co_await client.metadata.policyOf(kRoot, true);
+    (void)co_await client.metadata.policyOf(client.metadata.root(), true);
     client.metadata.caller().setLimits(usual);
     std::set<std::string> before, after;
     for (const auto& [id, disk] : client.cluster.services()) {
@@ -86,7 +86,7 @@ Task<Result<std::string>> checkDrain(Client& client, std::vector<NamedDisk> leav
         before.insert(disk.domain);
         if (std::ranges::count(leaving, id, [](const NamedDisk& d) { return d.row.id.value; }) == 0) after.insert(disk.domain);
     }
-    const Policy& policy = client.metadata.lastPolicyOf(kRoot);
+    const Policy& policy = client.metadata.lastPolicyOf(client.metadata.root());
     const Geometry g = geometry::choose(policy, geometry::maxSpan(policy));
     if (after == before || after.size() >= g.blocks()) co_return std::string();
     const std::string left = fmt::format("the scheme {}+{} needs {} failure domains, and this drain leaves {}", g.data, g.parity,

@@ -40,9 +40,9 @@ Task<Result<>> inEachShard(Client& client, const std::function<Task<Result<>>(u1
 }
 
 // The shard checks its own rows, and tells what crosses groups.
-Task<Result<>> look(Client& client, u16 s, FsckJoin& join, std::set<std::string>& problems) {
+Task<Result<>> look(Client& client, u16 s, bool volumes, FsckJoin& join, std::set<std::string>& problems) {
     const GroupId group = groupOf(ShardId{s});
-    shard::Check check;
+    shard::Check check{{}, volumes};
     do {
         CO_TRY(auto reply, co_await client.metadata.caller().query(group, check));
         for (const auto& problem : reply.problems)
@@ -82,33 +82,36 @@ Task<Result<>> askRegistry(Client& client, Fsck& found) {
 }
 
 // Are the totals of a shard what its rows add up to? False: it changed while they were counted.
-Task<Result<bool>> judgeTotals(Client& client, u16 s, Fsck& found) {
+Task<Result<bool>> judgeTotals(Client& client, u16 s, bool volumes, Fsck& found) {
     shard::TotalsRow counted;
     const GroupId group = groupOf(ShardId{s});
     const std::string what = "the totals of " + shardName(s);
-    shard::CheckTotals check;
-    u64 changes = 0;
+    shard::CheckTotals check{{}, volumes};
+    u64 changes = 0, of_volumes = 0;
     for (;;) {
         CO_TRY(const auto reply, co_await askNewer(client, group, check, what, found));
         if (!reply) co_return true;
         const bool first = check.cursor.value.empty(), last = reply->cursor.value.empty();
         if (first) changes = reply->changes;
         if (!(first && last) && (changes == 0 || reply->changes != changes)) co_return false;
-        counted.fields([&](auto&... sum) { reply->counted.fields([&](const auto&... n) { ((sum += n), ...); }); });
+        counted += reply->counted;
+        of_volumes += reply->counted_volumes;
         if (last) {
             if (!(counted == reply->kept))
                 found.problems.insert(shardName(s) + ": totals say " + wire::toString(reply->kept) + ", there are " +
                                       wire::toString(counted));
+            if (of_volumes != reply->kept_volumes)
+                found.problems.insert(shardName(s) + ": the totals of a volume differ from what it has");
             co_return true;
         }
         check.cursor = reply->cursor;
     }
 }
 
-Task<Result<>> judgeTotalsPatiently(Client& client, u16 s, Fsck& found) {
+Task<Result<>> judgeTotalsPatiently(Client& client, u16 s, bool volumes, Fsck& found) {
     for (int n = 0; n < kLooks; n++) {
         if (n > 0) co_await sleepFor(client.clock, kSecond);
-        CO_TRY(const bool judged, co_await judgeTotals(client, s, found));
+        CO_TRY(const bool judged, co_await judgeTotals(client, s, volumes, found));
         if (judged) co_return Ok{};
     }
     found.unjudged.insert("the totals of " + shardName(s) + ": the shard is too busy");
@@ -120,12 +123,15 @@ Task<Result<>> judgeTotalsPatiently(Client& client, u16 s, Fsck& found) {
 Task<Result<Fsck>> fsck(Client& client) {
     Fsck found;
     CO_TRY_OK(co_await askRegistry(client, found));
+    const registry::GetLevels ask;
+    const auto levels = co_await client.metadata.caller().query(kRegistryGroup, ask);
+    const bool volumes = levels && levels->ready >= levelFor(Feature::kVolumes);
     Findings suspicious;
     std::set<std::string> own; // what the shards say of their own rows
     for (int n = 0; n < kLooks; n++) {
         FsckJoin join(n == 0 ? nullptr : &suspicious);
         std::set<std::string> now_own;
-        const std::function<Task<Result<>>(u16)> lookAt = [&](u16 s) { return look(client, s, join, now_own); };
+        const std::function<Task<Result<>>(u16)> lookAt = [&](u16 s) { return look(client, s, volumes, join, now_own); };
         CO_TRY_OK(co_await inEachShard(client, lookAt));
         const bool all_own = now_own.size() < FsckJoin::kMostFindings;
         if (n == 0) own = std::move(now_own);
@@ -148,7 +154,7 @@ Task<Result<Fsck>> fsck(Client& client) {
     }
     found.problems.merge(own);
     for (const auto& [_, words] : suspicious) found.problems.insert(words);
-    const std::function<Task<Result<>>(u16)> totals = [&](u16 s) { return judgeTotalsPatiently(client, s, found); };
+    const std::function<Task<Result<>>(u16)> totals = [&](u16 s) { return judgeTotalsPatiently(client, s, volumes, found); };
     CO_TRY_OK(co_await inEachShard(client, totals));
     found.endangered = co_await findEndangered(client, 0);
     for (const auto& shard : found.endangered.unjudged) found.unjudged.insert("files that miss blocks, on " + shard);

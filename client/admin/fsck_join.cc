@@ -37,6 +37,8 @@ enum Kind : u64 {
     kPast,         // ... in a past entry
     kSubdirectory, // it names a directory
     kBelow,        // the directory `other` lies below it; `first`: that one is removed
+    kIn,           // it is in the volume `other`
+    kFrom,         // one of its names or past names is in the volume `other`
 };
 
 // The way up from `dir` leads through `above`.
@@ -77,6 +79,12 @@ bool FsckJoin::take(std::string_view fact) {
         if (word == "entry" && InodeId{id(n[1])}.isDirectory()) facts_.add({id(n[0]), kSubdirectory});
         return true;
     }
+    if (word == "in" || word == "from") {
+        std::array<i64, 2> n{};
+        if (!numbers(rest, n) || !rest.empty()) return false;
+        facts_.add({id(n[0]), word == "in" ? kIn : kFrom, id(n[1])});
+        return true;
+    }
     if (word != "busy") return false;
     std::array<i64, 3> n{};
     if (!numbers(rest, n) || rest.empty()) return true; // a message on its way: what it will change is gone in the next look
@@ -92,6 +100,8 @@ struct FsckJoin::Node {
     bool there = false;
     u64 named_in = 0; // by the last entry
     i64 entries = 0, pasts = 0, subdirectories = 0;
+    u64 volume = 0;
+    i64 from_own = 0, from_others = 0; // names outside the root volume
 };
 
 void FsckJoin::find(std::string key, std::string words) {
@@ -108,6 +118,10 @@ void FsckJoin::judge(const Node& n) {
     if (pins != n.pasts)
         find(fmt::format("pins {} {}", number, pins - n.pasts),
              fmt::format("inode {} has {} pins and {} past entries", number, pins, n.pasts));
+    // Only the top directory of a volume has its name outside, in the root volume.
+    const i64 inside = n.volume == 0 || n.volume == number ? 0 : n.entries + n.pasts;
+    if (n.from_others != 0 || n.from_own != inside)
+        find(fmt::format("volume {}", number), fmt::format("inode {} has a name in another volume", number));
     if (!InodeId{number}.isDirectory()) {
         if (links != n.entries)
             find(fmt::format("links {} {}", number, links - n.entries),
@@ -155,6 +169,10 @@ Findings FsckJoin::findings() {
         if (fact->kind == kOpen || fact->kind == kClosed) {
             node.own = *fact;
             node.there = true;
+        } else if (fact->kind == kIn) {
+            node.volume = fact->other;
+        } else if (fact->kind == kFrom) {
+            (fact->other == node.volume ? node.from_own : node.from_others)++;
         } else if (fact->kind == kSubdirectory) {
             node.subdirectories++;
         } else if (fact->kind == kBelow) {

@@ -51,7 +51,7 @@ Task<Result<>> lookAtReadiness(Client& client, u64 disks, Readiness& seen) {
     if (missing.empty() && led < groups)
         missing = std::to_string(groups - led) + " leaders of " + std::to_string(groups) + " groups";
     if (!missing.empty()) co_return Ok{};
-    CO_TRY_OK(co_await client.metadata.getAttr(kRoot));
+    CO_TRY_OK(co_await client.metadata.getAttr(client.metadata.root()));
     co_return Ok{};
 }
 

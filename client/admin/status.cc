@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include "client/admin/endangered.h"
+#include "client/admin/keys.h"
 #include "client/admin/repairs.h"
 #include "client/admin/shards.h"
 #include "client/admin/troubles.h"
@@ -97,8 +98,8 @@ Task<nlohmann::json> askLastBackup(Client& client) {
 // The space is counted for files with the root directory's policy.
 Task<Result<client::FsSpace>> askRootSpace(Client& client) {
     limitRequests(client, kSpaceLimit);
-    CO_TRY_OK(co_await client.metadata.policyOf(kRoot, true));
-    const std::optional<client::FullSpan> span(client.metadata.lastPolicyOf(kRoot));
+    CO_TRY_OK(co_await client.metadata.policyOf(client.metadata.root(), true));
+    const std::optional<client::FullSpan> span(client.metadata.lastPolicyOf(client.metadata.root()));
     co_return co_await client::askSpace(client, span);
 }
 
@@ -187,7 +188,7 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
     u64 servers_up = 0, disks_fine = 0, led = 0, whole = 0; // whole: groups with all their members
     bool low = false;
     std::set<std::string> silent; // failure domains
-    const Policy& policy = client.metadata.lastPolicyOf(kRoot);
+    const Policy& policy = client.metadata.lastPolicyOf(client.metadata.root());
     const u32 span = geometry::maxSpan(policy);
     const u32 parity = std::min(geometry::choose(policy, 1).parity, geometry::choose(policy, span).parity);
     const u32 longest_block = geometry::blockLength(geometry::choose(policy, span), span);
@@ -271,7 +272,8 @@ Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble
         auto levels = co_await levelsOf(client);
         if (levels) upgrade.levels = std::move(*levels);
     }
-    if (shards.space) {
+    const bool confined = client.metadata.root() != kRoot; // such a key learns nothing about other files
+    if (shards.space && !confined) {
         shards.endangered = co_await findEndangered(client, kJudgeLimit);
         shards.repairs = co_await askRepairs(client, disksToEmpty(map));
     }
@@ -289,6 +291,15 @@ Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble
     const UpgradeReport levels = reportUpgrade(upgrade);
     out["backup"] = nullptr; // not known
     if (all_led) out["backup"] = co_await askLastBackup(client);
+    out["secure"] = nullptr;
+    if (shards.space && upgrade.levels && upgrade.levels->ready >= levelFor(Feature::kVolumes)) {
+        const registry::GetOwnKey ask;
+        const auto own = co_await client.metadata.caller().query(kRegistryGroup, ask);
+        if (own) out["secure"] = own->settings.secure;
+        if (own && !confined) report.keys = co_await warningAboutKeys(client, own->settings.secure);
+    } else if (shards.space && upgrade.levels) {
+        out["secure"] = false;
+    }
     out["level"] = upgrade.levels ? nlohmann::json(levels.level) : nlohmann::json(); // null: not known
     if (upgrade.levels && levels.under_way) out["upgrade"] = {{"state", levels.headline}, {"waits", levels.waits}};
     if (levels.wants_attention) report.upgrade = levels.headline + " `skua admin upgrade` says what to do.";

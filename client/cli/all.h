@@ -38,5 +38,6 @@ void addUndelete(Commands& all);
 void addPurge(Commands& all);
 void addPolicy(Commands& all);
 void addPolicyApply(Commands& all);
+void addVolume(Commands& all);
 
 } // namespace skua::cli

@@ -19,6 +19,9 @@ namespace skua::cli {
 std::string Commands::groupHelp(const std::string& name) const {
     if (name == "cluster") return "Manages a cluster on this machine";
     if (name == "policy") return "Shows and changes how files are stored";
+    if (name == "volume") return "Manages volumes, to which keys can be confined";
+    if (name == "admin key") return "Manages the named keys of clients";
+    if (name == "admin cluster-key") return "Rotates the cluster's key";
     if (name == "bench") return "Measures speed";
     if (name == "xattr") return "Shows and changes extended attributes";
     if (name == "internal") return "Commands for building packages";
@@ -28,17 +31,15 @@ std::string Commands::groupHelp(const std::string& name) const {
 Flags& Commands::add(const std::string& name, const std::string& help, const std::string& example, std::function<int()> run) {
     Flags* parent = &root_;
     std::string own = name;
-    if (const auto space = name.find(' '); space != name.npos) {
+    for (std::size_t space = name.find(' '); space != name.npos; space = name.find(' ', space + 1)) {
         const std::string group = name.substr(0, space);
-        own = name.substr(space + 1);
-        parent = nullptr;
-        for (auto& [known, flags] : groups_)
-            if (known == group) parent = flags;
-        if (!parent) {
-            parent = &root_.command(group, groupHelp(group));
-            parent->requireCommand();
-            groups_.emplace_back(group, parent);
+        auto known = std::ranges::find(groups_, group, &decltype(groups_)::value_type::first);
+        if (known == groups_.end()) {
+            known = groups_.emplace(known, group, &parent->command(own.substr(0, own.find(' ')), groupHelp(group)));
+            known->second->requireCommand();
         }
+        parent = known->second;
+        own = name.substr(space + 1);
     }
     Flags& flags = parent->command(own, help);
     if (!example.empty()) flags.example(example);
@@ -46,6 +47,10 @@ Flags& Commands::add(const std::string& name, const std::string& help, const std
         flags.option("--config", settings.config, "Configuration file of the cluster");
     all_.push_back({name, help, example, &flags, std::move(run)});
     return flags;
+}
+
+const Flags& Commands::chosen() const {
+    return *std::ranges::find_if(all_, [](const Command& c) { return c.flags->chosen(); })->flags;
 }
 
 int Commands::run() {
@@ -106,8 +111,10 @@ void JsonList::add(const nlohmann::json& value) {
 }
 void JsonList::end() { print(any_ ? "\n]\n" : "[]\n"); }
 
-int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits) {
+int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits,
+                const std::string& administrator) {
     client::ProcessOptions options;
+    options.administrator = administrator;
     options.client.limits = limits;
     options.config = settings.config;
     const auto waiting = [](const std::string& why) { std::fprintf(stderr, "skua: waiting for the cluster: %s\n", why.c_str()); };
@@ -125,12 +132,14 @@ int withProcess(const Settings& settings, const std::function<int(client::Proces
     return work(**process);
 }
 
+int withClient(client::Process& process, const std::function<Task<Result<>>(Client&)>& work) {
+    auto done = process.run(work(process.client()));
+    flushOutput();
+    return done ? kFine : fail(done.error());
+}
+
 int withClient(const Settings& settings, const std::function<Task<Result<>>(Client&)>& work) {
-    return withProcess(settings, [&](client::Process& process) {
-        auto done = process.run(work(process.client()));
-        flushOutput();
-        return done ? kFine : fail(done.error());
-    });
+    return withProcess(settings, [&](client::Process& process) { return withClient(process, work); });
 }
 
 int withClientCode(const Settings& settings, const std::function<Task<int>(Client&)>& work) {

@@ -37,10 +37,12 @@ struct Settings {
 class Commands {
 public:
     Commands(Flags& root, Settings& settings) : root_(root), settings(settings) {}
-    // `name` may be two words ("cluster up"): the first is made once.
+    // `name` may be several words ("admin key add"): the groups before the last are made once.
     Flags& add(const std::string& name, const std::string& help, const std::string& example, std::function<int()> run);
     // Of the command that was chosen; kUsage if none.
     int run();
+
+    const Flags& chosen() const; // for the command that runs
 
     struct Command {
         std::string name, help, example;
@@ -85,10 +87,12 @@ private:
 
 // Runs `work` with a started client. Errors of both are printed.
 int withClient(const Settings& settings, const std::function<Task<Result<>>(Client&)>& work);
+int withClient(client::Process& process, const std::function<Task<Result<>>(Client&)>& work);
 // The same, with exit codes of its own.
 int withClientCode(const Settings& settings, const std::function<Task<int>(Client&)>& work);
-// `limits`: of metadata requests.
-int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits = {});
+// `limits`: of metadata requests. `administrator`: as in ProcessOptions.
+int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits = {},
+                const std::string& administrator = {});
 
 // Runs `work` with a path as the user wrote it. One that is no path in SkuaFS is a usage error.
 using PathWork = std::function<Task<Result<>>(FileSystem&, std::string)>;

@@ -1,4 +1,5 @@
 // internal man and internal completion: made from the declarations of the commands.
+#include <fmt/format.h>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -49,27 +50,28 @@ int manPages(const Commands& all, const std::string& dir) {
 
 // Words after "skua", and options of each command.
 int completion(const Commands& all) {
-    std::map<std::string, std::string> subs, options;
-    std::string top;
+    std::map<std::string, std::vector<std::string>> next; // by the words before
+    std::map<std::string, std::string> options;
     for (const auto& c : all.all()) {
         if (c.name.starts_with("internal")) continue;
-        const auto space = c.name.find(' ');
-        const std::string first = c.name.substr(0, space);
-        if (!subs.contains(first)) top += (top.empty() ? "" : " ") + first;
-        subs[first] += space == c.name.npos ? "" : " " + c.name.substr(space + 1);
+        for (std::size_t from = 0, to = 0; to != c.name.npos; from = to + 1) {
+            to = c.name.find(' ', from);
+            std::vector<std::string>& words = next[c.name.substr(0, from)];
+            if (const std::string word = c.name.substr(from, to - from); std::ranges::count(words, word) == 0)
+                words.push_back(word);
+        }
         for (const FlagInfo& f : c.flags->describe())
             if (!f.positional)
                 options[c.name] += " " + f.name.substr(f.name.rfind(',') == f.name.npos ? 0 : f.name.rfind(',') + 1);
     }
     std::string out =
         "# bash completion of skua, made by `skua internal completion`\n_skua() {\n    local cur=${COMP_WORDS[COMP_CWORD]} "
-        "words= options=\n    case \"${COMP_WORDS[1]} ${COMP_WORDS[2]}\" in\n";
-    for (const auto& [name, words] : options)
-        out += "    \"" + name + (name.find(' ') == name.npos ? " \"*" : "\"") + ") options=\"" + words.substr(1) + "\" ;;\n";
-    out += "    esac\n    case \"${COMP_WORDS[1]}\" in\n";
-    for (const auto& [name, words] : subs)
-        if (!words.empty()) out += "    " + name + ") [ \"$COMP_CWORD\" = 2 ] && words=\"" + words.substr(1) + "\" ;;\n";
-    out += "    esac\n    [ \"$COMP_CWORD\" = 1 ] && words=\"" + top + "\"\n    [[ \"$cur\" = -* ]] && words=$options\n";
+        "words= options=\n    case \"${COMP_WORDS[*]:1:COMP_CWORD-1} \" in\n";
+    for (const auto& [name, words] : options) out += "    \"" + name + " \"*) options=\"" + words.substr(1) + "\" ;;\n";
+    out += "    esac\n    case \"${COMP_WORDS[*]:1:COMP_CWORD-1} \" in\n";
+    for (const auto& [before, words] : next)
+        out += fmt::format("    \"{}\") words=\"{}\" ;;\n", before.empty() ? " " : before, fmt::join(words, " "));
+    out += "    esac\n    [[ \"$cur\" = -* ]] && words=$options\n";
     out +=
         "    [ -n \"$words\" ] && COMPREPLY=($(compgen -W \"$words\" -- \"$cur\")) || COMPREPLY=($(compgen -f -- "
         "\"$cur\"))\n}\ncomplete -o filenames -F _skua skua\n";

@@ -11,7 +11,7 @@ namespace {
 
 constexpr u64 kStep = 1u << 20;
 constexpr int kLooks = 5; // at the map, until it says what the shard knows
-constexpr u64 kLookAgain = 200 * kMillisecond;
+constexpr u64 kLookAgain = 200 * kMillisecond, kReceiptLimit = 2 * kSecond;
 
 bool outdated(Client& client, const shard::SpanWithProofs& s) {
     u32 alive = 0;
@@ -23,6 +23,28 @@ bool outdated(Client& client, const shard::SpanWithProofs& s) {
         alive += service && service->state != registry::DiskState::kDead;
     }
     return alive < s.span.geometry.data && !s.span.geometry.hole();
+}
+
+// A receipt stops being valid when the cluster key that sealed it is retired. True: a disk has given another one. The spans of
+// disks that gave none are added to `failed`.
+Task<bool> renewReceipts(Client& client, std::vector<shard::SpanWithProofs>& spans, std::vector<std::size_t>& failed) {
+    bool changed = false;
+    for (std::size_t s = 0; s < spans.size(); s++) {
+        const SpanRecord& span = spans[s].span;
+        bool all = true;
+        for (std::size_t i = 0; all && i < span.blocks.size() && i < spans[s].proofs.size(); i++) {
+            const BlockRef block = span.blocks[i];
+            if (block.service.value == 0) continue;
+            const blocks::FinishBlock again{block.service, block.id, geometry::blockLength(span.geometry, span.length),
+                                            block.sum};
+            const auto answer = co_await client.services.ask(block.service, again, Buffer(), kReceiptLimit);
+            shard::Proof& proof = spans[s].proofs[i];
+            all = answer && answer->reply.receipt.incarnation == proof.incarnation;
+            if (all && std::exchange(proof.mac, answer->reply.receipt.mac) != answer->reply.receipt.mac) changed = true;
+        }
+        if (!all) failed.push_back(s);
+    }
+    co_return changed;
 }
 
 // Under which a span of that geometry and length is one span.
@@ -66,6 +88,10 @@ Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId co
         (void)co_await client.cluster.refresh();
         for (std::size_t i = 0; i < spans.size(); i++)
             if (outdated(client, spans[i])) which.push_back(i);
+        if (look > 0 || !which.empty()) continue;
+        const bool rotated = co_await renewReceipts(client, spans, which);
+        if (!rotated) which.clear();
+        else if (which.empty()) co_return Ok{};
     }
     if (which.empty()) co_return Error(Code::Stale, "a disk has appeared elsewhere, and the map does not say which");
     log::warn("written anew: disks have moved or are lost content={} spans={}", content.value, which.size());

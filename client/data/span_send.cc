@@ -295,6 +295,9 @@ Task<> driveBlock(std::shared_ptr<SpanJob> job, u32 index) {
 
 // Too few blocks were taken: because of room, or because too few services answer?
 Error whyNot(const SpanJob& job) {
+    for (const auto& b : job.blocks)
+        for (const auto& a : b.attempts)
+            if (a->finished && a->error.code == Code::Denied) return a->error;
     if (auto enough = job.client.services.takes(job.geometry, job.block_length); !enough) return enough.error();
     // Enough seemed to be there: then what the last one said is the reason.
     Error last;

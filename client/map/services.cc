@@ -78,6 +78,12 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
     }
 }
 
+Task<bool> Services::renewKey(BlockId block, bool for_reading) {
+    Task<Result<>> renewing = for_reading ? keys_->renewReadKey(block.content) : keys_->renewWriteKey(block);
+    const auto renewed = co_await std::move(renewing);
+    co_return renewed.has_value();
+}
+
 void Services::answered(BlockServiceId service) {
     Health& h = health_[service.value];
     // It may have been doubtful, by its failures or by the registry's word. Stale candidates would then make it look full.

@@ -16,6 +16,7 @@
 #include <memory>
 #include <vector>
 #include "blocks/messages.h"
+#include "client/map/block_keys.h"
 #include "client/map/cluster.h"
 #include "client/map/transfers.h"
 #include "core/data/placement.h"
@@ -46,9 +47,18 @@ public:
     template <class R>
     Task<Result<Answer<R>>> ask(BlockServiceId service, R request, Buffer payload, u64 limit_ns,
                                 const Transfer* transfer = nullptr) {
-        const std::string body = net::encodeRequest(request);
-        CO_TRY(net::Message message,
-               co_await call(service, body, wire::levelOf(request), std::move(payload), limit_ns, transfer));
+        Result<net::Message> got = Code::Denied;
+        for (bool again = true, first = true; again; first = false) {
+            addKey(request);
+            std::string body = net::encodeRequest(request);
+            got = co_await call(service, std::move(body), wire::levelOf(request), payload, limit_ns, transfer);
+            again = false;
+            if constexpr (requires { request.id; }) {
+                if (first && keys_ && got.code() == Code::Denied)
+                    again = co_await renewKey(request.id, Among<R, blocks::ReadBlock>);
+            }
+        }
+        CO_TRY(net::Message message, std::move(got));
         Answer<R> answer;
         if (!wire::decode(message.body, answer.reply)) co_return Error(Code::Corrupt, "a block service's reply does not decode");
         answer.payload = std::move(message.payload);
@@ -109,6 +119,7 @@ public:
     void setReport(Report report) { report_ = std::move(report); }
     void reportBad(BlockServiceId service, const BlockId& block);
 
+    void setKeys(BlockKeys& keys) { keys_ = &keys; } // it outlives this
     Transfers& transfers() { return transfers_; }
     TaskGroup& background() { return background_; }
     Random& random() { return random_; }
@@ -143,6 +154,13 @@ private:
     };
     Task<Result<net::Message>> call(BlockServiceId service, std::string body, u32 level, Buffer payload, u64 limit_ns,
                                     const Transfer* transfer);
+    template <class R>
+    void addKey([[maybe_unused]] R& request) const {
+        if (!keys_) return;
+        if constexpr (Among<R, blocks::ReadBlock>) request.key = keys_->readKeyOf(request.id.content, request.key);
+        else if constexpr (requires { request.write_key; }) request.write_key = keys_->writeKeyOf(request.id);
+    }
+    Task<bool> renewKey(BlockId block, bool for_reading);
     void answered(BlockServiceId service);
     void failed(BlockServiceId service, Monotonic since, bool refused_connection);
     Task<> probe(BlockServiceId service);
@@ -165,6 +183,7 @@ private:
     u64 hedgeTokens_ = 0;            // a read earns 1, a hedge costs 20
     std::map<BlockId, Monotonic> reported_;
     Report report_;
+    BlockKeys* keys_ = nullptr;
     std::function<void(const std::string&)> waitingTold_;
     u32 waits_ = 0;
     Monotonic waitsSince_;

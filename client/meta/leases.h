@@ -27,6 +27,8 @@ public:
     // With Commit::kLater, no change in a leased directory waits for its commit.
     // `may_take` says whether the cluster has Feature::kTakenLeases.
     void start(Commit commit, LeaseSession::Lost lost, std::function<bool()> may_take);
+    // Changes are squashed here as the servers will squash them, so that no batch is refused for that.
+    void setLimits(net::LimitsPtr limits) { limits_ = std::move(limits); }
     // Commits everything, returns all leases, and takes no new ones.
     void close();
     void stop(); // nothing more is sent
@@ -99,6 +101,7 @@ private:
     net::GroupCaller& caller_;
     Watches& watches_;
     Reservations& reservations_;
+    net::LimitsPtr limits_;
     bool leasing_ = false;
     Commit commit_ = Commit::kNow;
     LeaseSession::Lost lost_;
@@ -176,6 +179,7 @@ Task<Result<typename R::Reply>> Leases::query(GroupId group, R request) {
 template <class R>
 Task<Result<typename R::Reply>> Leases::mutate(GroupId group, R request, [[maybe_unused]] Commit commit) {
     const ShardId shard = shardOfGroup(group);
+    if (limits_) { CO_TRY_OK(shard::squash(*limits_, request)); }
     std::optional<Watches::Asking> asking;
     if (kindOf(group) == GroupKind::kShard) asking.emplace(watches_, shard);
     if (asking && watches_.beginning(shard)) co_await watches_.begun(shard);

@@ -61,7 +61,8 @@ Task<Result<>> Leases::takeIfWanted(InodeId dir) {
         co_return Ok{};
     }
     // Recalls come through the watch.
-    const bool possible = dir != kRoot && !holds(dir) && watches_.alive(dir.shard());
+    const bool top = dir == kRoot || (limits_ && dir == limits_->volume);
+    const bool possible = !top && !holds(dir) && watches_.alive(dir.shard());
     if (!possible || !wishes_.ask(dir, clock_.now()) || !mayTake_()) co_return Ok{};
     const auto done = taking_[dir] = std::make_shared<Event>();
     auto taken = co_await take(dir);

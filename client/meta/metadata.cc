@@ -19,6 +19,14 @@ Metadata::Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, Cl
       locks_(clock, caller_),
       spread_(clock, cluster, caller_) {}
 
+void Metadata::setLimits(net::LimitsPtr limits) {
+    limits_ = std::move(limits);
+    leases_.setLimits(limits_);
+    if (!limits_) return;
+    caller_.signReads(); // a shard gives a write key only to the owner of the reservation
+    reservations_.wantKeys();
+}
+
 // --- reads ---------------------------------------------------------------------------------------------
 
 Task<Result<Entry>> Metadata::lookup(InodeId dir, std::string name) {
@@ -103,6 +111,12 @@ Task<Result<shard::Open::Reply>> Metadata::open(InodeId inode, Known known) {
 
 Task<Result<shard::Spans::Reply>> Metadata::spans(ContentId content, Generation generation, u64 from, u32 limit) {
     shard::Spans request{content, generation, from, limit};
+    const auto own = limit == 0 && limits_ ? reservations_.find(content) : nullptr;
+    if (own) request.range = own->keys.range;
+    auto reply = co_await leases_.query(groupOf(content.shard()), request);
+    if (!own || reply.code() != Code::Stale) co_return reply;
+    CO_TRY_OK(co_await reservations_.fetchKeys(own)); // the cluster's key was rotated
+    request.range = own->keys.range;
     co_return co_await leases_.query(groupOf(content.shard()), request);
 }
 
@@ -297,11 +311,27 @@ const Policy& Metadata::lastPolicyOf(InodeId dir) const {
     return known == policies_.end() ? cluster_.defaultPolicy() : known->second.policy;
 }
 
+namespace {
+
+// A confined key cannot read the policy above its volume, and knows only what the top directory inherits.
+Policy inheritedPart(const shard::GetPolicy::Reply& top) {
+    Policy above = top.resolved;
+    const auto keep = [](auto& inherited, const auto& own) {
+        if (own != std::remove_cvref_t<decltype(own)>{}) inherited = {};
+    };
+    above.fields([&](auto&... inherited) { top.own.fields([&](const auto&... own) { (keep(inherited, own), ...); }); });
+    return above;
+}
+
+} // namespace
+
 Task<Result<u64>> Metadata::setPolicy(InodeId dir, Policy own, bool with_files) {
     if (std::string why = geometry::objection(own); !why.empty()) co_return Error(Code::Invalid, why);
     CO_TRY(auto before, co_await getPolicy(dir));
     Policy parent; // the root inherits from the policy that its shard was formatted with
-    if (dir != kRoot) {
+    if (dir != kRoot && dir == root()) {
+        parent = geometry::inherit(inheritedPart(before), cluster_.defaultPolicy());
+    } else if (dir != kRoot) {
         CO_TRY(InodeId above, co_await getParent(dir));
         CO_TRY(auto of_parent, co_await getPolicy(above));
         parent = geometry::inherit(of_parent.resolved, cluster_.defaultPolicy());

@@ -60,6 +60,11 @@ public:
     Quotas& quotas() { return quotas_; }
     Features& features() { return features_; }
     Spread& spread() { return spread_; }
+    // Of this client's key; null: it has none. They are set before the first request about files.
+    const net::LimitsPtr& limits() const { return limits_; }
+    void setLimits(net::LimitsPtr limits);
+    // The directory that this client calls "/".
+    InodeId root() const { return limits_ && limits_->confined() ? limits_->volume : kRoot; }
     // Stands for this process of the client's machine in past versions.
     Remover remover(u32 pid, std::string program) const { return {salt_ ^ pid, std::move(program)}; }
 
@@ -170,6 +175,7 @@ private:
     Leases leases_;
     FileLocks locks_;
     Mend mend_;
+    net::LimitsPtr limits_;
     std::map<u64, Remembered> policies_;
     Spread spread_;
     Features features_{clock_, cluster_, caller_};

@@ -51,7 +51,7 @@ Task<Result<Attributes>> Metadata::makeHere(R request, InodeType type) {
 
 Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode, Owner owner) {
     CO_TRY_OK(checkName(name));
-    if (leases_.holdsNew(dir) || (dir != kRoot && features_.has(Feature::kShardDirectories) && spread_.stays(dir))) {
+    if (leases_.holdsNew(dir) || (dir != root() && features_.has(Feature::kShardDirectories) && spread_.stays(dir))) {
         const shard::MakeDirHere here{dir, name, {}, {}, mode & 07777, owner.uid, owner.gid};
         auto made = co_await makeHere(here, InodeType::kDirectory);
         if (made && policies_.contains(dir.value) && policies_.size() < kMostPolicies)

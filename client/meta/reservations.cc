@@ -63,19 +63,31 @@ Task<> Reservations::fetch(ShardId shard) {
         request.seconds = 0;
         reply = co_await caller_.mutate(groupOf(shard), request);
     }
+    if (reply && reply->count == 0) reply = Error(Code::Unavailable, "a shard reserved no ids");
+    const auto made = std::make_shared<Reservation>();
+    if (reply) {
+        *made = {
+            .shard = shard, .id = reply->reservation, .next = reply->first, .end = reply->first + reply->count, .kept = asked};
+        made->first = reply->first;
+    }
+    if (reply && wantsKeys_) {
+        const auto keyed = co_await fetchKeys(made);
+        if (!keyed) reply = keyed.error();
+    }
     OfShard& s = at(shard);
     s.asking = false;
-    if (reply && reply->count > 0) {
-        s.next = std::make_shared<Reservation>();
-        *s.next = {
-            .shard = shard, .id = reply->reservation, .next = reply->first, .end = reply->first + reply->count, .kept = asked};
-        s.last = Error();
-        s.all[s.next->id] = s.next;
+    s.last = reply ? Error() : reply.error();
+    if (reply) {
+        s.all[made->id] = s.next = made;
         s.session.keep(tasks_);
-    } else {
-        s.last = reply ? Error(Code::Unavailable, "a shard reserved no ids") : reply.error();
     }
     fetched_.pulse();
+    co_return Ok{};
+}
+
+Task<Result<>> Reservations::fetchKeys(std::shared_ptr<Reservation> reservation) {
+    const shard::GetWriteKey request{reservation->id};
+    CO_TRY(reservation->keys, co_await caller_.query(groupOf(reservation->shard), request));
     co_return Ok{};
 }
 
@@ -89,6 +101,14 @@ void Reservations::drop(ShardId shard, ReservationId id) {
 std::shared_ptr<Reservation> Reservations::find(ShardId shard, ReservationId id) const {
     const auto of = shards_.find(shard);
     return of != shards_.end() && of->second.all.contains(id) ? of->second.all.at(id).lock() : nullptr;
+}
+
+std::shared_ptr<Reservation> Reservations::find(ContentId content) const {
+    const auto of = shards_.find(content.shard());
+    if (of == shards_.end()) return nullptr;
+    for (const auto& [_, weak] : of->second.all)
+        if (auto one = weak.lock(); one && one->first <= content.counter() && content.counter() < one->end) return one;
+    return nullptr;
 }
 
 bool Reservations::lives(ShardId shard, ReservationId id) const {

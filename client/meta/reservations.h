@@ -23,10 +23,12 @@ namespace skua::client {
 struct Reservation {
     ShardId shard;
     ReservationId id;
-    u64 next = 0, end = 0; // counters
-    u32 blocks = 0;        // the last block number given out
-    Monotonic kept;        // when it was taken, used or extended last
-    bool gone = false;     // it ended: nothing written under it can be committed any more, but read back for a day
+    u64 next = 0, end = 0;            // counters
+    u32 blocks = 0;                   // the last block number given out
+    Monotonic kept;                   // when it was taken, used or extended last
+    bool gone = false;                // it ended: nothing written under it can be committed any more, but read back for a day
+    u64 first = 0;                    // counter
+    shard::GetWriteKey::Reply keys{}; // only if the client's key has limits
 };
 
 // Blocks that were written under one id, for whom it turns out that nobody commits them (Client::giveUp()).
@@ -65,6 +67,10 @@ public:
     bool lives(ShardId shard, ReservationId id) const;
     // One that somebody holds an id of; null: none.
     std::shared_ptr<Reservation> find(ShardId shard, ReservationId id) const;
+    std::shared_ptr<Reservation> find(ContentId content) const;
+    // From now on each reservation comes with its keys.
+    void wantKeys() { wantsKeys_ = true; }
+    Task<Result<>> fetchKeys(std::shared_ptr<Reservation> reservation);
 
 private:
     struct OfShard {
@@ -85,6 +91,7 @@ private:
     net::GroupCaller& caller_;
     u32 seconds_ = 0; // to ask for; 0: an hour
     u64 life_ = kHour;
+    bool wantsKeys_ = false;
     std::map<ShardId, OfShard> shards_;
     Event fetched_, stop_;
     TaskGroup tasks_;

@@ -169,6 +169,8 @@ double AttributeCache::fresh(const Node& node) {
 }
 
 Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
+    set.inode = node->id;
+    if (const auto& limits = vfs_.client.metadata.limits()) { CO_TRY_OK(shard::squash(*limits, set)); }
     if (set.atime || set.atime_now) vfs_.accessTimes.forget(*node);
     if (node->oursAlone() || (node->exclusive && node->uses.handles() > 0)) {
         setHere(vfs_, node, set);

@@ -160,7 +160,7 @@ Task<> publishLater(Vfs& vfs, NodePtr node, Closes::Turn close) {
     if (!done) {
         node->errors.leftIncomplete(done.error());
         vfs.closes.failed(done.error());
-        if (!node->dir.none()) vfs.nodes.of(Nodes::inoOf(node->dir))->errors.lose(done.error());
+        if (!node->dir.none()) vfs.nodes.of(vfs.nodes.inoOf(node->dir))->errors.lose(done.error());
     }
     vfs.closes.end(close.number);
     co_return Ok{};

@@ -16,7 +16,7 @@ constexpr std::size_t kNamesKept = 20'000; // behind the one that is listed, at 
 } // namespace
 
 void Listing::begin() {
-    const InodeId parent = node_->id == kRoot || node_->dir.none() ? kRoot : node_->dir;
+    const InodeId root = vfs_.nodes.root(), parent = node_->id == root || node_->dir.none() ? root : node_->dir;
     items_.clear();
     first_ = 0;
     ours_.clear();

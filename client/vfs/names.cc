@@ -251,9 +251,13 @@ Task<Result<NodePtr>> Names::makeNameless(NodePtr dir, u32 mode, client::Owner o
 }
 
 NodePtr Names::newFile(client::NewId id, u32 mode, client::Owner owner, bool named) {
-    const NodePtr node = vfs_.nodes.of(Nodes::inoOf(id.inode(InodeType::kFile)));
+    const NodePtr node = vfs_.nodes.of(vfs_.nodes.inoOf(id.inode(InodeType::kFile)));
     node->uses.lookedUp();
     node->create(std::move(id), named);
+    if (const auto& limits = vfs_.client.metadata.limits(); limits && limits->squash) {
+        owner = {limits->squash->uid, limits->squash->gid};
+        mode &= ~shard::kSetId; // as the kernel drops a bit that the creator may not set
+    }
     Attributes& a = node->attributes;
     a.mode = S_IFREG | mode;
     a.uid = owner.uid;

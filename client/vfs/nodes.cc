@@ -47,7 +47,8 @@ Task<> acquireToDiscard(NodePtr node) {
     co_return Ok{};
 }
 
-Nodes::Nodes(Clock& clock, Front& front, u64 keeps_ns) : clock_(clock), front_(front), keeps_(keeps_ns + kLate) {
+Nodes::Nodes(Clock& clock, Front& front, u64 keeps_ns, InodeId root)
+    : root_(root), clock_(clock), front_(front), keeps_(keeps_ns + kLate) {
     of(1)->attributes.mode = S_IFDIR | 0755; // The root is never released.
 }
 
@@ -193,14 +194,14 @@ bool Nodes::anyPendingIn(InodeId dir) {
 std::vector<NodePtr> Nodes::upFrom(InodeId dir) {
     constexpr std::size_t kDeepest = 256; // names that are out of date can form a loop
     std::vector<NodePtr> path;
-    for (NodePtr node = find(dir); node && node->id != kRoot && path.size() < kDeepest; node = find(node->dir))
+    for (NodePtr node = find(dir); node && node->id != root_ && path.size() < kDeepest; node = find(node->dir))
         path.push_back(node);
     return path;
 }
 
 std::string Nodes::pathOf(InodeId dir, const std::string& name) {
     std::string path = name;
-    for (int depth = 0; depth < 64 && dir != kRoot; depth++) {
+    for (int depth = 0; depth < 64 && dir != root_; depth++) {
         NodePtr parent = find(dir);
         if (!parent || parent->name.empty()) return ".../" + path;
         path = parent->name + "/" + path;

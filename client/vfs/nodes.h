@@ -145,9 +145,10 @@ public:
     static constexpr std::size_t kMostUsed = 8; // of a file with many links
 
     // `keeps_ns`: how long the front end uses a name without asking.
-    Nodes(Clock& clock, Front& front, u64 keeps_ns);
-    static u64 inoOf(InodeId id) { return id == kRoot ? 1 : id.value; }
-    static InodeId idOf(u64 ino) { return ino == 1 ? kRoot : InodeId{ino}; }
+    Nodes(Clock& clock, Front& front, u64 keeps_ns, InodeId root);
+    InodeId root() const { return root_; }
+    u64 inoOf(InodeId id) const { return id == root_ ? 1 : id.value; }
+    InodeId idOf(u64 ino) const { return ino == 1 ? root_ : InodeId{ino}; }
 
     // Of a request; made if it is not there (after a lost reply, the front end knows more than the library).
     NodePtr of(u64 ino);
@@ -193,6 +194,7 @@ private:
     void forgetHint(const Name& name, const Node& node); // if it is this node's
     u64 numberOf(InodeId id) const;                      // of the node that has it
 
+    const InodeId root_;
     Clock& clock_;
     Front& front_;
     const u64 keeps_;

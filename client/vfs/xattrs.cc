@@ -132,6 +132,9 @@ Task<Result<>> changeXattr(Vfs& vfs, Call& call, NodePtr node, std::string name,
         const std::string* found = node->xattrs.find(name);
         if (!found && (!value || (flags & XATTR_REPLACE))) co_return Error(Code::NoAttribute);
         if (found && (flags & XATTR_CREATE)) co_return Error(Code::Exists, name);
+        if (const auto& limits = vfs.client.metadata.limits(); limits && value) {
+            CO_TRY_OK(shard::checkUnprivileged(*limits, shard::Xattr{name, {}}));
+        }
         if (value) done = node->xattrs.set(name, *value);
         else node->xattrs.remove(name);
     } else if (value) {

@@ -47,6 +47,10 @@ std::string_view withoutComment(std::string_view line) {
     return line;
 }
 
+std::vector<std::string> settingNames() {
+    return {"cluster", "registry", "key", "cluster_key", "reservation", "disks", "shards", "replicas", "block_cache", "loops"};
+}
+
 bool exists(const std::string& path) {
     struct stat st;
     return ::stat(path.c_str(), &st) == 0;
@@ -98,9 +102,16 @@ Result<Config> Config::loadSettings(const std::string& path) {
     return config;
 }
 
+bool Config::isSetting(const std::string& key) { return std::ranges::count(settingNames(), key) > 0; }
+
+bool Config::hasOwnKey() const {
+    const std::string key = stored("key");
+    return key.size() == 64 && key.find_first_not_of("0123456789abcdefABCDEF") == key.npos && values_.contains("name");
+}
+
 std::vector<std::string> Config::warnings() const {
-    const std::vector<std::string> known = {"cluster", "registry", "key",      "cluster_key", "reservation",
-                                            "disks",   "shards",   "replicas", "block_cache", "loops"};
+    std::vector<std::string> known = settingNames();
+    if (hasOwnKey()) known.insert(known.end(), {"name", "version", "generation", "tls"});
     std::vector<std::string> out;
     for (const auto& [key, line] : lines_)
         if (out.size() < kMostWarnings && std::ranges::count(known, key) == 0)
@@ -209,6 +220,7 @@ Result<std::string> Config::clusterKey() const {
 std::string Config::path(const std::string& key) const {
     const std::string value = get(key);
     if (value.empty() || value[0] == '/') return value;
+    if (key == "key" && hasOwnKey() && value == stored(key)) return file_;
     if (value.starts_with("~/")) return homeFolder() + value.substr(1);
     const auto it = values_.find(key);
     const auto slash = file_.rfind('/');

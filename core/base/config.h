@@ -3,6 +3,7 @@
 //   cluster = 0123456789abcdef              the cluster's id, 16 hex digits
 //   registry = 127.0.0.1:4711, 127.0.0.1:4712
 //   key = local.key                         a client's key file; relative to the file that says so
+//   key = <64 hex>                          instead: this file is a client's key file, too (core/net/keys.h)
 //   cluster_key = cluster.key               servers only
 //   reservation = 1h                        how long the ids that a writer reserves stay valid
 //   block_cache = 1G                        memory of each block server for data that was read
@@ -52,8 +53,11 @@ public:
     Result<> checkCluster(const std::string& key, ClusterId id, const std::vector<std::string>& registry_flag = {}) const;
     // A sentence for each key that a skua.conf does not have. Such keys are no error, since a later release may know them.
     std::vector<std::string> warnings() const;
+    static bool isSetting(const std::string& key);
 
 private:
+    bool hasOwnKey() const;
+
     std::map<std::string, std::string> values_;
     std::map<std::string, std::size_t> lines_; // where the file has each key
     std::string file_;

@@ -38,6 +38,8 @@ enum class Feature : u32 {
     kSummaries = 8,   // Leaders tell the registry which shards have work for block servers, and how many inodes.
     kAddedShards = 8, // A cluster can get more shards.
     kKeptEntries = 8, // Followers keep the log entries that another member lacks.
+
+    kVolumes = 9, // A cluster can have volumes and named keys, become secure, and rotate its key.
 };
 
 constexpr u32 levelFor(Feature feature) { return static_cast<u32>(feature); }

@@ -50,6 +50,12 @@ void error(fmt::format_string<A...> f, A&&... a) {
     if (enabled(Level::kError)) detail::write(Level::kError, fmt::vformat(f, fmt::make_format_args(a...)));
 }
 
+// A line about an administrative act or a refusal. It is written at every level, and may have names.
+template <class... A>
+void audit(fmt::format_string<A...> f, A&&... a) {
+    detail::write(Level::kInfo, "audit " + fmt::vformat(f, fmt::make_format_args(a...)));
+}
+
 // At most one line a second from one place, and how many were left out since.
 class OncePerSecond {
 public:

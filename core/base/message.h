@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string_view>
+#include <type_traits>
 #include "core/base/fields.h"
 #include "core/base/types.h"
 
@@ -10,6 +11,9 @@
     static constexpr std::string_view kName = #name;
 
 namespace skua {
+template <class Message, class... Others>
+concept Among = (std::is_same_v<Message, Others> || ...);
+
 // The empty reply: it was done.
 struct Done {
     FIELDS()

@@ -13,7 +13,13 @@ namespace skua {
 void sealReceipt(const MacKey& service_key, Receipt& receipt);
 bool receiptHolds(const MacKey& service_key, const Receipt& receipt);
 
-ReadKey readKeyOf(const MacKey& read_key_key, ContentId content);
-bool readKeyHolds(const MacKey& read_key_key, ContentId content, const ReadKey& key);
+// `volume`: that of a confined client, whose read keys are useless with any other client's key.
+ReadKey readKeyOf(const MacKey& read_key_key, ContentId content, InodeId volume = {});
+bool readKeyHolds(const MacKey& read_key_key, ContentId content, const ReadKey& key, InodeId volume = {});
+
+// Lets a client write blocks under one reservation.
+Mac writeKeyOf(const MacKey& read_key_key, ShardId shard, ReservationId reservation);
+// Shows that these ids were given to a client of that volume, also after their reservation has ended.
+Mac rangeKeyOf(const MacKey& read_key_key, ShardId shard, u64 first, u32 count, InodeId volume);
 
 } // namespace skua

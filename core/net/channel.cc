@@ -41,7 +41,12 @@ Task<Result<>> Pool::Channel::ready(u64 limit_ns) {
 // `self` keeps the channel alive as long as its connection lives.
 Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
     pool_.stats_.connects++;
-    const auto connected = co_await connect();
+    const MacKey shown = pool_.credentials_.key;
+    auto connected = co_await connect();
+    if (connected.code() == Code::Denied) {
+        const bool renewed = co_await pool_.renewKey(shown);
+        if (renewed) connected = co_await connect();
+    }
     connecting_ = -1;
     if (!connected) {
         last_ = connected.error();
@@ -76,10 +81,9 @@ Task<Result<>> Pool::Channel::connect() {
     } else if (number.code() != Code::NotSupported) {
         co_return Error(Code::Unavailable, number.error().detail);
     } else {
-        if (!pool_.resolver_) pool_.resolver_ = std::make_unique<Offload>(ring, 1, "resolve");
         const Address name = to_;
         Result<std::vector<SocketAddress>> found = Code::Unavailable;
-        Offload::Job job = pool_.resolver_->run([&] { found = resolveAll(name); });
+        Offload::Job job = pool_.helper().run([&] { found = resolveAll(name); });
         co_await job;
         if (!found) co_return Error(Code::Unavailable, found.error().detail);
         addresses = std::move(*found);
@@ -95,7 +99,8 @@ Task<Result<>> Pool::Channel::connect() {
         if (!connected && first) co_return connected.error();
         if (!connected) break; // the other addresses do not answer at all: what this one said counts
         fd = connecting_ = *connected;
-        auto proven = co_await openHandshake(ring, fd, pool_.credentials_, to_, pool_.options_.protocols);
+        const Credentials mine = pool_.credentials_; // another channel may renew them meanwhile
+        auto proven = co_await openHandshake(ring, fd, mine, to_, pool_.options_.protocols);
         connecting_ = -1;
         if (proven || first) peer = std::move(proven);
         if (peer && !pool_.stopping_) break;

@@ -17,10 +17,10 @@ struct GroupRequest {
     FIELDS(group, client, request, lowest, base, body)
 };
 
-// The first byte of the body of an encoded GroupRequest: its tag. 0: there is no body.
-inline u8 tagIn(std::string_view group_request) {
+// The body of an encoded GroupRequest. Its first byte is its tag.
+inline std::string_view bodyIn(std::string_view group_request) {
     static const std::size_t at = wire::sizeOf(GroupRequest{}); // the body's bytes are the last
-    return group_request.size() > at ? static_cast<u8>(group_request[at]) : 0;
+    return group_request.substr(std::min(at, group_request.size()));
 }
 
 struct GroupReply {

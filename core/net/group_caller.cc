@@ -141,6 +141,7 @@ Task<Result<Age>> GroupCaller::freshAge(GroupId group, Monotonic deadline, Wait&
         auto reply = co_await once(group, ask, sent);
         forgetSleep(deadline, begun, clock_.now());
         if (reply && reply->error.code == Code::Ok) co_return reply->age;
+        if (reply.code() == Code::Denied && !limits_.until_answered) co_return reply.error();
         if (past(deadline)) {
             // The request itself has not been sent.
             co_return Error(Code::Unavailable, reply ? reply->error.detail : reply.error().detail);

@@ -12,7 +12,7 @@ namespace {
 
 constexpr u32 kMagic = 0x41554B53; // "SKUA"
 
-enum class Verdict : u8 { kFine = 0, kOtherProtocol = 1, kOtherCluster = 2, kKeyRefused = 3 };
+enum class Verdict : u8 { kFine = 0, kOtherProtocol = 1, kOtherCluster = 2, kKeyRefused = 3, kKeyWaits = 4 };
 
 constexpr u16 kKnowsTls = 1, kDemandsTls = 2;
 
@@ -26,7 +26,8 @@ struct Hello {
     u16 flags = 0;       // Releases without TLS send 0, and ignore what they get.
     u32 key_version = 0; // of a client's key
     u32 highest = 0;     // 0: `protocol` is the only one
-    u32 zeros = 0;
+    u16 generation = 0;  // of the cluster's key: the one that a client prefers, or that a server has chosen
+    u16 other = 0;       // a client's: another generation that it has, plus 1; a server's: its Refusal
     char name[32] = {};
     u8 nonce[32] = {};
     u8 proof[32] = {}; // of a server's; zero in a client's
@@ -36,7 +37,8 @@ static_assert(sizeof(Hello) == 128);
 struct Short { // the client's proof, and the server's verdict
     u32 magic = kMagic;
     u8 status = 0;
-    u8 zeros[27] = {};
+    Refusal refusal{};
+    u8 zeros[26] = {};
     u8 proof[32] = {};
 };
 static_assert(sizeof(Short) == 64);
@@ -73,8 +75,9 @@ Hello helloOf(const Credentials& mine, Protocols speaks) {
     h.highest = speaks.highest > speaks.lowest ? speaks.highest : 0;
     h.cluster = mine.cluster.value;
     h.role = static_cast<u8>(mine.role);
-    h.flags = mine.demands_tls ? kKnowsTls | kDemandsTls : kKnowsTls;
+    h.flags = mine.demandsTls() ? kKnowsTls | kDemandsTls : kKnowsTls;
     h.key_version = mine.version;
+    h.generation = mine.generation;
     std::memcpy(h.name, mine.name.data(), std::min(mine.name.size(), kMaxPeerName));
     randomFromKernel(h.nonce, sizeof h.nonce);
     return h;
@@ -152,7 +155,34 @@ Task<Result<std::shared_ptr<Tls>>> encrypt(Ring& ring, int fd, Tls::Side side, M
     }
 }
 
-Error refused(const Address& where, u8 status, Protocols theirs, Protocols ours, const Credentials& mine) {
+Verdict verdictOf(Refusal refusal) { return refusal >= Refusal::kSuspended ? Verdict::kKeyWaits : Verdict::kKeyRefused; }
+
+std::string explain(Refusal refusal) {
+    switch (refusal) {
+        case Refusal::kNone: break;
+        case Refusal::kRevoked: return "is revoked, or a rotation has replaced it";
+        case Refusal::kExpired: return "has expired";
+        case Refusal::kUnnamed: return "is not a named key, which this cluster demands; `skua admin key add` makes one";
+        case Refusal::kRetired: return "comes from a cluster key that is retired";
+        case Refusal::kSuspended: return std::string(kIsSuspended) + " until an administrator runs `skua admin key resume`";
+        case Refusal::kUnknownYet: return "cannot be checked until this server has reached the registry";
+        case Refusal::kNoSuchGeneration: return "comes from a newer cluster key than this server has";
+    }
+    return "is wrong or revoked";
+}
+
+std::string keyText(const std::string& name, u32 version, Refusal refusal) {
+    return "the key of '" + name + "' version " + std::to_string(version) + " " + explain(refusal);
+}
+
+// The generation in use, if the client has it.
+const Generation* choose(const Keys& keys, const Hello& client) {
+    for (const Generation& one : keys.accepted())
+        if (one.number() == client.generation || one.number() + 1 == client.other) return &one;
+    return nullptr;
+}
+
+Error refused(const Address& where, u8 status, Protocols theirs, Protocols ours, const Credentials& mine, Refusal why = {}) {
     switch (static_cast<Verdict>(status)) {
         case Verdict::kOtherProtocol:
             return Error(Code::NotSupported, where.text + ": speaks protocol " + show(theirs) + ", this program speaks " +
@@ -162,8 +192,8 @@ Error refused(const Address& where, u8 status, Protocols theirs, Protocols ours,
             return Error(Code::Unavailable,
                          where.text + ": " + std::string(kOfAnotherCluster) + " than " + toHex(mine.cluster.value));
         case Verdict::kKeyRefused:
-            return Error(Code::Denied, where.text + ": key refused: the key of '" + mine.name + "' version " +
-                                           std::to_string(mine.version) + " is wrong or revoked");
+            return Error(Code::Denied, where.text + ": key refused: " + keyText(mine.name, mine.version, why));
+        case Verdict::kKeyWaits: return Error(Code::Unavailable, where.text + ": " + keyText(mine.name, mine.version, why));
         default: return Error(Code::Unavailable, where.text + ": refused us with status " + std::to_string(status));
     }
 }
@@ -173,6 +203,11 @@ Error refused(const Address& where, u8 status, Protocols theirs, Protocols ours,
 Task<Result<Peer>> openHandshake(Ring& ring, int fd, const Credentials& mine, Address where, Protocols speaks) {
     const Monotonic deadline{ring.now().value + kHandshakeLimit};
     Hello ours = helloOf(mine, speaks), theirs;
+    if (mine.keys) {
+        const std::vector<Generation>& all = mine.keys->accepted();
+        ours.generation = all.front().number();
+        if (all.size() > 1) ours.other = static_cast<u16>(all.back().number() + 1);
+    }
     CO_TRY_OK(co_await transmit(ring, fd, &ours, sizeof ours, deadline));
     const auto heard = co_await receive(ring, fd, &theirs, sizeof theirs, deadline);
     if (!heard) co_return Error(heard.code(), where.text + ": " + heard.error().detail + " before the server identified itself");
@@ -180,17 +215,19 @@ Task<Result<Peer>> openHandshake(Ring& ring, int fd, const Credentials& mine, Ad
     const Protocols spoken = protocolsOf(theirs);
     const u32 protocol = inCommon(speaks, spoken);
     if (theirs.status == 0 && protocol == 0) theirs.status = static_cast<u8>(Verdict::kOtherProtocol);
-    if (theirs.status != 0) co_return refused(where, theirs.status, spoken, speaks, mine);
+    if (theirs.status != 0) co_return refused(where, theirs.status, spoken, speaks, mine, static_cast<Refusal>(theirs.other));
     if (theirs.cluster != mine.cluster.value || theirs.role != static_cast<u8>(Role::kServer))
         co_return refused(where, static_cast<u8>(Verdict::kOtherCluster), {}, {}, mine);
-    if (!equalConstantTime(theirs.proof, proofOf(mine.key, kServerLabel, ours, theirs)))
+    const Generation* chosen = mine.keys ? mine.keys->find(theirs.generation) : nullptr;
+    const MacKey key = chosen ? chosen->serverKey() : mine.keys ? mine.keys->serverKey() : mine.key;
+    if (!equalConstantTime(theirs.proof, proofOf(key, kServerLabel, ours, theirs)))
         co_return refused(where, static_cast<u8>(Verdict::kKeyRefused), {}, {}, mine);
-    if (mine.demands_tls && !(theirs.flags & kKnowsTls))
+    if (mine.demandsTls() && !(theirs.flags & kKnowsTls))
         co_return Error(Code::NotSupported,
                         where.text + ": this server cannot encrypt, and the key file here has `tls = yes`; upgrade that server");
 
     Short proof;
-    const auto value = proofOf(mine.key, kClientLabel, ours, theirs);
+    const auto value = proofOf(key, kClientLabel, ours, theirs);
     std::memcpy(proof.proof, value.data(), value.size());
     CO_TRY_OK(co_await transmit(ring, fd, &proof, sizeof proof, deadline));
     Short verdict;
@@ -198,9 +235,9 @@ Task<Result<Peer>> openHandshake(Ring& ring, int fd, const Credentials& mine, Ad
     if (!judged)
         co_return Error(Code::Unavailable,
                         where.text + ": the server closed the connection; it may have refused the key, or it is stopping");
-    if (verdict.magic != kMagic || verdict.status != 0) co_return refused(where, verdict.status, {}, {}, mine);
+    if (verdict.magic != kMagic || verdict.status != 0) co_return refused(where, verdict.status, {}, {}, mine, verdict.refusal);
 
-    auto tls = co_await encrypt(ring, fd, Tls::Side::kClient, mine.key, ours, theirs, deadline);
+    auto tls = co_await encrypt(ring, fd, Tls::Side::kClient, key, ours, theirs, deadline);
     if (tls.code() == Code::NotSupported) co_return tls.error();
     if (!tls) co_return Error(Code::Unavailable, where.text + ": " + tls.error().detail);
 
@@ -230,12 +267,12 @@ Task<Result<Peer>> serveHandshake(Ring& ring, int fd, const Credentials& mine, c
         CO_TRY_OK(co_await farewell(ring, fd, &ours, sizeof ours, deadline));
         co_return Error(Code::NotSupported, "speaks protocol " + show(protocolsOf(theirs)) + ", we speak " + show(speaks));
     }
-    if (mine.demands_tls && !(theirs.flags & kKnowsTls) && theirs.cluster == mine.cluster.value) {
+    if ((ours.flags & kDemandsTls) && !(theirs.flags & kKnowsTls) && theirs.cluster == mine.cluster.value) {
         ours.status = static_cast<u8>(Verdict::kOtherProtocol); // Earlier releases then ask for an upgrade.
         ours.protocol = speaks.highest;
         ours.highest = 0;
         CO_TRY_OK(co_await farewell(ring, fd, &ours, sizeof ours, deadline));
-        co_return Error(Code::NotSupported, "its release cannot encrypt, and the key file here has `tls = yes`");
+        co_return Error(Code::NotSupported, "its release cannot encrypt, and this server demands TLS");
     }
     if (theirs.cluster != mine.cluster.value) {
         ours.status = static_cast<u8>(Verdict::kOtherCluster);
@@ -247,7 +284,16 @@ Task<Result<Peer>> serveHandshake(Ring& ring, int fd, const Credentials& mine, c
     if ((!client && theirs.role != static_cast<u8>(Role::kServer)) || !printable(name) || !mine.keys)
         co_return Error(Code::Corrupt, "a hello that makes no sense");
 
-    const MacKey key = client ? mine.keys->clientKey(name, theirs.key_version) : mine.keys->serverKey();
+    const Generation* const generation = choose(*mine.keys, theirs);
+    if (!generation) {
+        const Refusal why = theirs.generation < mine.keys->inUse().number() ? Refusal::kRetired : Refusal::kNoSuchGeneration;
+        ours.status = static_cast<u8>(verdictOf(why));
+        ours.other = static_cast<u16>(why);
+        CO_TRY_OK(co_await farewell(ring, fd, &ours, sizeof ours, deadline));
+        co_return Error(Code::Denied, keyText(name, theirs.key_version, why));
+    }
+    ours.generation = generation->number();
+    const MacKey key = client ? generation->clientKey(name, theirs.key_version) : generation->serverKey();
     const auto shown = proofOf(key, kServerLabel, theirs, ours);
     std::memcpy(ours.proof, shown.data(), shown.size());
     CO_TRY_OK(co_await transmit(ring, fd, &ours, sizeof ours, deadline));
@@ -255,19 +301,20 @@ Task<Result<Peer>> serveHandshake(Ring& ring, int fd, const Credentials& mine, c
     CO_TRY_OK(co_await receive(ring, fd, &proof, sizeof proof, deadline));
     const bool proven = proof.magic == kMagic && equalConstantTime(proof.proof, proofOf(key, kClientLabel, theirs, ours));
     // Whether a name is known here is told only to who has proven to be it.
-    const bool welcome = proven && (!client || !admit || admit(name, theirs.key_version));
-    if (!welcome) {
-        verdict.status = static_cast<u8>(Verdict::kKeyRefused);
+    const Entrance entrance = proven && client && admit ? admit(name, theirs.key_version) : Entrance();
+    if (!proven || !entrance) {
+        verdict.status = static_cast<u8>(verdictOf(entrance.refusal));
+        verdict.refusal = entrance.refusal;
         CO_TRY_OK(co_await farewell(ring, fd, &verdict, sizeof verdict, deadline));
-        co_return Error(Code::Denied, (proven ? "revoked key of " : "wrong key for ") + name + " version " +
-                                          std::to_string(theirs.key_version));
+        if (proven) co_return Error(Code::Denied, keyText(name, theirs.key_version, entrance.refusal));
+        co_return Error(Code::Denied, "wrong key for " + name + " version " + std::to_string(theirs.key_version));
     }
     CO_TRY_OK(co_await transmit(ring, fd, &verdict, sizeof verdict, deadline));
 
     Peer peer;
     CO_TRY(peer.tls, co_await encrypt(ring, fd, Tls::Side::kServer, key, theirs, ours, deadline));
-    if (peer.tls && client && admit && !admit(name, theirs.key_version)) // It may have been revoked meanwhile.
-        co_return Error(Code::Denied, "revoked key of " + name + " version " + std::to_string(theirs.key_version));
+    peer.generation = ours.generation;
+    peer.limits = entrance.limits;
     peer.role = client ? Role::kClient : Role::kServer;
     peer.name = name;
     peer.key_version = theirs.key_version;

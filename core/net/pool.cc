@@ -1,6 +1,7 @@
 #include "core/net/pool.h"
 
 #include <algorithm>
+#include "core/base/log.h"
 #include "core/net/channel.h"
 
 namespace skua::net {
@@ -61,6 +62,28 @@ void Pool::drop(const Address& to, Monotonic asked) {
         if (c->opened() <= asked) c->close(Error(Code::Unavailable, to.text + ": does not answer"));
 }
 
+Offload& Pool::helper() {
+    if (!helper_) helper_ = std::make_unique<Offload>(ring_, 1, "resolve");
+    return *helper_;
+}
+
+// True: there is another key to try. A key of another name has other limits and another client id, so it replaces only an
+// unnamed one.
+Task<bool> Pool::renewKey(MacKey refused) {
+    if (credentials_.key != refused) co_return true;
+    if (options_.key_file.empty() || stopping_) co_return false;
+    Result<Credentials> read = Code::NotFound;
+    Offload::Job job = helper().run([&] { read = Credentials::loadClient(options_.key_file); });
+    co_await job;
+    const bool fits =
+        read && read->cluster == credentials_.cluster && (read->name == credentials_.name || !isNamed(credentials_.version));
+    if (fits && read->key != credentials_.key) {
+        log::info("continues with the new key in its file name={} version={}", read->name, read->version);
+        credentials_ = std::move(*read);
+    }
+    co_return credentials_.key != refused;
+}
+
 // Closes what nobody has used for long.
 Task<> Pool::sweep() {
     while (!stopping_) {
@@ -87,7 +110,7 @@ Task<> Pool::stop() {
         for (const auto& c : all) c->close(Error(Code::Unavailable, "this process is stopping"));
     (void)co_await tasks_.all();
     channels_.clear();
-    resolver_.reset();
+    helper_.reset();
     co_return Ok{};
 }
 

@@ -29,6 +29,7 @@ struct PoolOptions {
     u64 idle_ns = 2 * kMinute; // 0: for ever
     Protocols protocols{};
     Loops* loops = nullptr; // for large copies; they outlive the pool
+    std::string key_file{}; // a client's; it is read again when a server refuses the key
 };
 
 class Pool final : public Transport {
@@ -52,6 +53,8 @@ public:
 private:
     class Channel;
     Task<> sweep();
+    Offload& helper();
+    Task<bool> renewKey(MacKey refused);
     std::shared_ptr<Channel> channelFor(const Address& to);
 
     Ring& ring_;
@@ -60,7 +63,7 @@ private:
     std::map<std::string, std::vector<std::shared_ptr<Channel>>> channels_;
     u64 turns_ = 0;
     bool stopping_ = false;
-    std::unique_ptr<Offload> resolver_;
+    std::unique_ptr<Offload> helper_; // for names and files
     Event stopped_;
     bool sweeping_ = false;
     Stats stats_;

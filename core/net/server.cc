@@ -5,8 +5,9 @@
 #include <cstring>
 #include "core/base/log.h"
 #include "core/net/address.h"
+#include "core/net/gate.h"
 #include "core/net/tls.h"
-#include "core/wire/codec.h"
+#include "core/wire/print.h"
 
 namespace skua::net {
 
@@ -41,6 +42,8 @@ void Reply::send(Message&& message) {
     if (!connection_->takesAnswer(message.body.size() + message.payload.size()))
         return fail(Error(Code::Busy, "too many answers are waiting to be read; try again after reading them"));
     const auto connection = std::move(connection_);
+    if (KeyUse* use = connection->peer().use.get())
+        use->sent_bytes += kFrameHeader + message.body.size() + message.payload.size();
     connection->send(message.kind, kFlagReply, call_, std::move(message.body), std::move(message.payload));
     connection->answered(bytes_);
 }
@@ -54,16 +57,28 @@ void Reply::fail(const Error& error) {
 
 // --- the server -------------------------------------------------------------------------------------
 
+void audit(const Peer& peer, std::string_view act, const Error& result, std::string_view more) {
+    const std::string key = peer.role == Role::kServer ? "(cluster) program=" + peer.name : peer.name;
+    const std::string said = wire::toString(result.code == Code::Ok ? "done" : result.message());
+    log::audit("key={} address={} result={}{} act={}", key, peer.address.text, said, more, act);
+}
+
 Server::Server(Ring& ring, Credentials credentials, Handler& handler, ServerOptions options)
     : ring_(ring), credentials_(std::move(credentials)), handler_(handler), options_(std::move(options)) {
     CHECK(credentials_.role == Role::kServer && credentials_.keys);
     unsent_->most = options_.unsent_bytes;
+    if (!options_.gate) return;
+    admit_ = [gate = options_.gate](std::string_view name, u32 version) { return gate->admit(name, version); };
+    options_.gate->onChange([this] { recheckClients(); });
 }
 
-Server::~Server() { CHECK(listening_.empty() && connections_.empty()); }
+Server::~Server() {
+    CHECK(listening_.empty() && connections_.empty());
+    if (options_.gate) options_.gate->onChange({});
+}
 
 Result<> Server::listen(const std::vector<std::string>& addresses) {
-    if (credentials_.demands_tls) TRY_OK(Tls::make(Tls::Side::kServer, credentials_.key)); // Else it could serve nobody.
+    if (credentials_.demandsTls()) TRY_OK(Tls::make(Tls::Side::kServer, credentials_.key)); // Else it could serve nobody.
     for (const auto& text : addresses) {
         TRY(SocketAddress at, resolveAddress(Address{text}));
         const int fd = ::socket(at.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -83,7 +98,7 @@ Result<> Server::listen(const std::vector<std::string>& addresses) {
         listening_.push_back(fd);
         tasks_.spawn(acceptLoop(fd));
     }
-    if (credentials_.demands_tls) log::info("accepts only encrypted connections");
+    if (credentials_.demandsTls()) log::info("accepts only encrypted connections");
     return Ok{};
 }
 
@@ -123,16 +138,26 @@ Task<> Server::serve(int fd, Address from) {
     static u64 connections = 0;
     unproven_++;
     shaking_.insert(fd);
-    auto peer = co_await serveHandshake(ring_, fd, credentials_, options_.admit, from, options_.handshake_ns, options_.protocols);
+    auto peer = co_await serveHandshake(ring_, fd, credentials_, admit_, from, options_.handshake_ns, options_.protocols);
     shaking_.erase(fd);
     unproven_--;
+    if (peer && !stillWelcome(*peer)) peer = Error(Code::Unavailable, "the keys have changed during the handshake");
     if (!peer || stopping_) {
+        static log::OncePerSecond refusals;
+        if (peer.code() == Code::Denied && refusals.allow())
+            log::audit("address={} result={}{} act=Connect", from.text, wire::toString(peer.error().message()),
+                       refusals.skipped());
         if (!peer && !stopping_ && often.allow())
             log::warn("handshake failed peer={} reason={}{}", from.text, peer.error().message(), often.skipped());
         ::close(fd);
         co_return Ok{};
     }
     peer->connection = ++connections;
+    if (peer->role == Role::kClient) {
+        std::shared_ptr<KeyUse>& use = uses_[peer->name];
+        if (!use) use = std::make_shared<KeyUse>();
+        peer->use = use;
+    }
     Connection::Listener& listener = *this;
     const auto connection = std::make_shared<Connection>(ring_, fd, *peer, listener, options_.loops, unsent_);
     connections_[peer->connection] = connection;
@@ -145,6 +170,7 @@ Task<> Server::serve(int fd, Address from) {
 }
 
 Result<> Server::received(Connection& connection, const FrameHeader& header, Message&& message) {
+    if (!connection.open()) return Ok{}; // Its key may be revoked.
     if (header.reply()) return Error(Code::Corrupt, "a reply where only requests belong");
     if (header.call == kNoCall) { // flow is counted by answers: only what may be dropped goes without
         if (message.kind != Kind::kRaft) return Error(Code::Corrupt, "a request that wants no answer");
@@ -153,7 +179,10 @@ Result<> Server::received(Connection& connection, const FrameHeader& header, Mes
     }
     const std::size_t bytes = kFrameHeader + message.body.size() + message.payload.size();
     connection.asked(bytes);
-    handler_.request(connection.peer(), Reply(connection.shared_from_this(), header.call, bytes), std::move(message));
+    if (KeyUse* use = connection.peer().use.get()) use->requests++, use->received_bytes += bytes;
+    Reply reply(connection.shared_from_this(), header.call, bytes);
+    if (message.kind == Kind::kKeys) tellAboutKeys(connection.peer(), std::move(reply), message.body);
+    else handler_.request(connection.peer(), std::move(reply), std::move(message));
     return Ok{};
 }
 
@@ -174,13 +203,43 @@ void Server::transferred(const Connection& connection, Monotonic began, std::siz
     link_.add(began, ring_.now(), bytes * kNsPerByte, bodySum(address.substr(0, address.rfind(':'))));
 }
 
+// --- keys ---------------------------------------------------------------------------------------------
+
+bool Server::stillWelcome(const Peer& peer) const {
+    if (!credentials_.keys->find(peer.generation) || (credentials_.demandsTls() && !peer.tls)) return false;
+    if (peer.role != Role::kClient || !admit_) return true;
+    return static_cast<bool>(admit_(peer.name, peer.key_version));
+}
+
+// The other side connects again, and then encrypts, takes another generation, or hears why it is refused.
 void Server::recheckClients() {
-    if (!options_.admit) return;
-    for (const auto& [id, connection] : connections_) {
-        const Peer& peer = connection->peer();
-        if (peer.role == Role::kClient && !options_.admit(peer.name, peer.key_version))
-            connection->close(Error(Code::Denied, "the key was revoked"));
+    for (const auto& [id, connection] : connections_)
+        if (!stillWelcome(connection->peer()))
+            connection->close(Error(Code::Denied, "its key has ended, or it must use TLS now"));
+}
+
+void Server::tellAboutKeys(const Peer& peer, Reply reply, std::string_view body) {
+    AskAboutKeys ask;
+    if (peer.role != Role::kServer) return reply.fail(needsClusterKey());
+    if (!options_.gate || !wire::decode(body, ask)) return reply.fail(Error(Code::Invalid, "the request does not decode"));
+    AskAboutKeys::Reply told = options_.gate->answer(ask);
+    std::set<KeyUser> users;
+    for (auto at = connections_.begin(); ask.users && at != connections_.end() && users.size() < kMostKeys; ++at) {
+        const Peer& one = at->second->peer();
+        if (one.role != Role::kClient || !at->second->open()) continue;
+        users.insert({one.name, one.key_version, one.generation, one.address.text.substr(0, one.address.text.rfind(':'))});
     }
+    told.users.assign(users.begin(), users.end());
+    reply.send({Kind::kKeys, wire::encode(told), {}});
+}
+
+void Server::observe(std::vector<Sample>& samples) const {
+    const auto each = [&](const char* name, const char* help, u64 KeyUse::* field) {
+        for (const auto& [key, use] : uses_) samples.push_back({name, help, {{"key", key}}, static_cast<double>((*use).*field)});
+    };
+    each("skua_key_requests_total", "Requests from the clients of a key", &KeyUse::requests);
+    each("skua_key_received_bytes_total", "Bytes of requests from the clients of a key", &KeyUse::received_bytes);
+    each("skua_key_sent_bytes_total", "Bytes of answers to the clients of a key", &KeyUse::sent_bytes);
 }
 
 Task<> Server::stop() {

@@ -18,6 +18,7 @@
 #include "core/async/sync.h"
 #include "core/base/pace.h"
 #include "core/net/connection.h"
+#include "core/net/monitor.h"
 
 namespace skua::net {
 
@@ -40,6 +41,7 @@ public:
     // That of who asked. An answer that needs more is refused: tooNew().
     u32 protocol() const { return connection_ ? connection_->peer().protocol : kProtocol; }
     Error tooNew(u32 needed) const;
+    const Peer& peer() const { return connection_->peer(); } // only before the answer
     explicit operator bool() const { return connection_ != nullptr; }
 
 private:
@@ -47,6 +49,9 @@ private:
     u64 call_ = 0;
     std::size_t bytes_ = 0; // of the request
 };
+
+// Writes the audit line for a request of this peer. `more` has further fields, each after a space.
+void audit(const Peer& peer, std::string_view act, const Error& result, std::string_view more = {});
 
 class Handler {
 public:
@@ -57,8 +62,10 @@ protected:
     ~Handler() = default;
 };
 
+class Gate;
+
 struct ServerOptions {
-    Admit admit{}; // empty: every client with a key, whatever its version
+    Gate* gate = nullptr; // outlives the server; null: every client with a key is let in, and has no limits
     u64 handshake_ns = kHandshakeLimit;
     std::size_t unsent_bytes = kMostUnsentOfAll; // of all connections
     Protocols protocols{};
@@ -79,8 +86,8 @@ public:
 
     // Stops accepting, closes every connection, waits until nothing is under way.
     Task<> stop();
-    // Ends the connections of clients whose key is no longer good, by asking `admit` again.
-    void recheckClients();
+    // Adds the metrics of requests and bytes by key.
+    void observe(std::vector<Sample>& samples) const;
     std::size_t connections() const { return connections_.size(); }
     std::size_t unproven() const { return unproven_; }
     std::size_t unsentBytes() const { return unsent_->bytes; }
@@ -88,6 +95,9 @@ public:
     const PaceMeter& link() const { return link_; }
 
 private:
+    bool stillWelcome(const Peer& peer) const;
+    void recheckClients();
+    void tellAboutKeys(const Peer& peer, Reply reply, std::string_view body);
     Task<> acceptLoop(int fd);
     Task<> serve(int fd, Address from);
     Result<> received(Connection& connection, const FrameHeader& header, Message&& message) override;
@@ -101,7 +111,9 @@ private:
     std::vector<int> listening_;
     std::vector<Address> addresses_;
     std::map<u64, std::shared_ptr<Connection>> connections_;
-    std::set<int> shaking_; // fds in their handshake
+    Admit admit_;
+    std::map<std::string, std::shared_ptr<KeyUse>> uses_; // by the name of a client's key
+    std::set<int> shaking_;                               // fds in their handshake
     std::size_t unproven_ = 0;
     std::shared_ptr<Unsent> unsent_ = std::make_shared<Unsent>(); // Replies may outlive the Server
     Monotonic looked_;

@@ -31,6 +31,7 @@ enum class Kind : u8 {
     kHost = 2,    // raft/messages.h: HostRequest (Format, status); between servers
     kRaft = 3,    // raft/messages.h: between members of groups
     kBlocks = 4,  // blocks/messages.h
+    kKeys = 5,    // key_list.h: AskAboutKeys
     kError = 255, // an Error instead of a reply
 };
 

@@ -19,7 +19,10 @@ void print(std::string& out, const T& v) {
     else if constexpr (std::is_same_v<T, Bytes>) out += "<" + std::to_string(v.value.size()) + " bytes>";
     else if constexpr (std::is_same_v<T, std::string>) {
         out += '"';
-        for (char c : v) out += c >= ' ' && c < 127 ? c : '?';
+        for (const char c : v) {
+            if (c == '"' || c == '\\') out += '\\';
+            out += c >= ' ' && c < 127 ? c : '?';
+        }
         out += '"';
     } else if constexpr (Vector<T>) {
         out += '[';

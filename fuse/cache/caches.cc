@@ -169,7 +169,7 @@ Task<> Caches::removeIfStale(NodePtr node, Name name) {
         expire(name);
         co_return Ok{};
     }
-    const Job job = [&name](const Session& session) { session.removeName(Nodes::inoOf(name.dir), name.name); };
+    const Job job = [&name, dir = mount_.nodes.inoOf(name.dir)](const Session& session) { session.removeName(dir, name.name); };
     co_await offThread(job);
     co_return Ok{};
 }
@@ -225,7 +225,7 @@ void Caches::missed(ShardId shard) {
 
 void Caches::expire(const Name& name) {
     if (!expireNames || toExpire_.size() >= kMostToExpire) return;
-    toExpire_.emplace(Nodes::inoOf(name.dir), name.name);
+    toExpire_.emplace(mount_.nodes.inoOf(name.dir), name.name);
     if (!std::exchange(telling_, true)) mount_.start(tellKernel());
 }
 

@@ -35,7 +35,7 @@ Task<> DirectoryChecks::confirmName(NodePtr dir, bool& moved) {
 
 // If the servers do not answer, the request itself reports that.
 Task<DirectoryChecks::State> DirectoryChecks::stateOf(NodePtr dir) {
-    if (dir->id == kRoot || mount_.client.metadata.leases().holdsNew(dir->id)) co_return State::kInPlace;
+    if (dir->id == mount_.nodes.root() || mount_.client.metadata.leases().holdsNew(dir->id)) co_return State::kInPlace;
     const bool by_name = reachedByName(*dir);
     const bool quiet = quietSince(dir->id.shard(), kernel(dir).confirmedAt);
     if ((!by_name || quietSince(dir->dir.shard(), kernel(dir).confirmedAt)) && quiet) co_return State::kInPlace;

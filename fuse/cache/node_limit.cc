@@ -13,7 +13,7 @@ namespace {
 std::vector<u64> oldestOf(const std::vector<NodePtr>& nodes, double share) {
     std::vector<std::pair<u64, u64>> unused; // until when the kernel uses its name, and its number
     for (const NodePtr& node : nodes)
-        if (node->uses.handles() == 0 && !node->pending() && node->id != kRoot)
+        if (node->uses.handles() == 0 && !node->pending() && node->ino != FUSE_ROOT_ID)
             unused.emplace_back(node->usedNames().empty() ? 0 : node->usedNames().back().until, node->ino);
     const auto count = std::min(unused.size(), static_cast<std::size_t>(share * static_cast<double>(nodes.size())));
     std::ranges::nth_element(unused, unused.begin() + static_cast<i64>(count));

@@ -24,7 +24,7 @@ Task<Result<>> setattr(Mount& mount, Request& request, u64 ino, vfs::AttributeCh
 }
 
 u64 fileNumberOf(fuse_ino_t ino, const fuse_file_info* fi) {
-    return fi && !Nodes::idOf(ino).isDirectory() ? handleOf(*fi).number() : 0;
+    return fi && ino != FUSE_ROOT_ID && !InodeId{ino}.isDirectory() ? handleOf(*fi).number() : 0;
 }
 
 } // namespace

@@ -10,7 +10,7 @@ namespace {
 Task<Result<Attributes>> find(Mount& mount, NodePtr node, bool parent) {
     if (!node->id.wellFormed()) co_return Error(Code::Stale, "no inode has this number");
     auto found = co_await mount.client.metadata.getAttr(node->id);
-    if (found && parent && node->id != kRoot) {
+    if (found && parent && node->id != mount.nodes.root()) {
         if (found->parent.none()) co_return Error(Code::Stale, "only a directory knows its parent");
         found = co_await mount.client.metadata.getAttr(found->parent);
     }
@@ -30,7 +30,7 @@ Task<> lookup(Mount& mount, Request request, NodePtr node, bool parent) {
             co_return Ok{};
         }
         const NodePtr from = node;
-        node = mount.nodes.of(Nodes::inoOf(found->inode));
+        node = mount.nodes.of(mount.nodes.inoOf(found->inode));
         mount.nodes.release(from);
         if (!node->pending() && node->changed < before) mount.vfs.attributes.heardNow(node, *found);
     }

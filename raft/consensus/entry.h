@@ -28,7 +28,12 @@ struct Entry {
     Age base;
     bool server = false, own = false;
     Bytes payload;
-    FIELDS(group, index, term, wall, age, kind, client, request, lowest, base, server, own, payload)
+    std::optional<net::Limits> limits{}; // of the sender's key, so that replicas need no list of keys
+    FIELDS(group, index, term, wall, age, kind, client, request, lowest, base, server, own, payload, limits)
+    GROWN(9, 13)
+    Command command() const {
+        return {client, request, server, own, payload.value, limits ? std::make_shared<const net::Limits>(*limits) : nullptr};
+    }
 };
 
 // --- rows of the host, under a letter that no machine uses ------------------------------------------------

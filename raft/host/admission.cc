@@ -8,6 +8,10 @@ namespace skua::raft {
 
 namespace {
 std::size_t at(Admission::Lane lane) { return static_cast<std::size_t>(lane); }
+
+bool sameRights(const From& a, const From& b) {
+    return a.server == b.server && (a.limits && b.limits ? *a.limits == *b.limits : !a.limits && !b.limits);
+}
 } // namespace
 
 bool Admission::Client::idle() const {
@@ -51,8 +55,8 @@ void Admission::take(u64 token, const From& from, Lane lane, bool joins, net::Gr
         hash = std::max<u64>(XXH3_64bits_withSeed(request.body.value.data(), request.body.value.size(), seed), 1);
         if (auto same = joinable_.find(hash); same != joinable_.end()) {
             Asked& first = same->second->asked;
-            if (first.request.group == request.group && first.from_server == from.server &&
-                first.request.client == request.client && first.request.body.value == request.body.value) {
+            if (first.request.group == request.group && sameRights(first.from, from) && first.request.client == request.client &&
+                first.request.body.value == request.body.value) {
                 PROBE("a read joins another one that waits");
                 counters_.joined++;
                 first.also.push_back(token);
@@ -63,7 +67,7 @@ void Admission::take(u64 token, const From& from, Lane lane, bool joins, net::Gr
     }
     auto& items = client.lanes[at(lane)];
     if (items.empty()) rings_[at(lane)].push_back(from.connection);
-    items.push_back({{token, lane, from.server, std::move(request), {}}, bytes, hash});
+    items.push_back({{token, lane, from, std::move(request), {}}, bytes, hash});
     if (hash != 0) joinable_[hash] = &items.back();
     queued_++;
     queuedBytes_ += bytes;

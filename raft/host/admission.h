@@ -26,6 +26,7 @@
 #include <vector>
 #include "core/base/version.h"
 #include "core/net/group.h"
+#include "core/net/rights.h"
 
 namespace skua::raft {
 
@@ -44,8 +45,9 @@ inline constexpr u32 kRetryLeastMs = 5, kRetryMostMs = 1000, kServedPerMs = 20;
 // Who asks: a connection's number is never another's in this process.
 struct From {
     u64 connection = 0;
-    bool server = false;   // has proven to be one of the cluster's
-    u32 protocol = kLevel; // of its connection
+    bool server = false;     // has proven to be one of the cluster's
+    u32 protocol = kLevel;   // of its connection
+    net::LimitsPtr limits{}; // of its key
 };
 
 class Admission {
@@ -57,7 +59,7 @@ public:
     struct Asked {
         u64 token = 0;
         Lane lane = Lane::kReads;
-        bool from_server = false;
+        From from;
         net::GroupRequest request;
         std::vector<u64> also; // tokens of the same read
     };
@@ -69,7 +71,8 @@ public:
 
     // Not empty: so much is waiting that this one, of so many bytes, is not taken now.
     std::optional<net::RetryAfter> refuse(const From& from, bool background, std::size_t bytes);
-    // Whatever refuse() says. `joins`: a read that depends on nothing but its group, its client, its bytes and `from.server`.
+    // Whatever refuse() says. `joins`: a read that depends on nothing but its group, its client, its bytes and its sender's
+    // rights.
     void take(u64 token, const From& from, Lane lane, bool joins, net::GroupRequest&& request, std::size_t bytes);
     void beginTurn() { turn_ = {}; }
     // The next one of this turn. `answers`: bytes in those of this turn.

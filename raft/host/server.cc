@@ -102,6 +102,7 @@ void Server::arrive(u64 token, const From& from, std::string_view body, Effects&
     const StateMachine& machine = g->rows().machine();
     if (!from.server && !request.body.value.empty() && !machine.clientsMayAsk(request.body.value))
         return replies.give(token, {}, net::needsClusterKey(), {}, out);
+    if (from.limits) request.client = from.limits->idOf(request.client);
     if (!from.server && from.protocol < kProtocol) g->rows().machine().sawOlderClient(from.protocol);
     // It would get groups whose rows and log it misreads.
     const u32 level = g->rows().level();
@@ -135,7 +136,7 @@ void Server::lookAtArrived(Moment now, Effects& out) {
         shared_.load.look(asked->lane);
         const Replica* g = shared_.loops.several() ? find(asked->request.group) : nullptr;
         const std::size_t had = g ? g->queuedReads() : 0;
-        request(now, asked->token, asked->from_server, std::move(asked->request), out, std::move(asked->also));
+        request(now, asked->token, asked->from, std::move(asked->request), out, std::move(asked->also));
         if (!g || g->queuedReads() <= had || ++queued[loopOf(g->id())] < kQueuedReads) continue;
         readOnLoops(now, out);
         std::ranges::fill(queued, 0);
@@ -143,8 +144,8 @@ void Server::lookAtArrived(Moment now, Effects& out) {
     shared_.load.look(Admission::Lane::kSteps);
 }
 
-void Server::request(Moment now, u64 token, bool from_server, net::GroupRequest&& request, Effects& out, std::vector<u64> also) {
-    if (Replica* g = find(request.group)) return g->ask(now, token, from_server, std::move(request), std::move(also), out);
+void Server::request(Moment now, u64 token, const From& from, net::GroupRequest&& request, Effects& out, std::vector<u64> also) {
+    if (Replica* g = find(request.group)) return g->ask(now, token, from, std::move(request), std::move(also), out);
     const Error not_here(Code::Unavailable, "the group is not here, or not formatted yet");
     shared_.replies.give(token, also, {}, not_here, {}, out);
 }

@@ -70,7 +70,7 @@ public:
     void arrive(u64 token, const From& from, std::string_view body, Effects& out);
     void gone(u64 connection, Effects& out); // what it asked and nobody has looked at is dropped
     // Looked at now; `also`: tokens of others who ask the very same.
-    void request(Moment now, u64 token, bool from_server, net::GroupRequest&& request, Effects& out, std::vector<u64> also = {});
+    void request(Moment now, u64 token, const From& from, net::GroupRequest&& request, Effects& out, std::vector<u64> also = {});
     void hostRequest(Moment now, u64 token, std::string_view body, Effects& out);
     void durable(Moment now, u64 write, Effects& out);
     void heard(Moment now, GroupId group, u64 token, const Result<std::string>& reply, Effects& out);

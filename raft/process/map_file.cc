@@ -10,18 +10,22 @@ namespace {
 constexpr u32 kUnknownServers = 1000; // at most so many have registered since the map was saved
 }
 
+void MapFile::load() {
+    const auto bytes = readSummed(folder_.mapPath(), registry::kMapFile);
+    if (bytes && wire::decode(*bytes, kept_)) return gate_.install(kept_.keys);
+    kept_ = {};
+    if (bytes.code() != Code::NotFound && folder_.format() >= levelFor(Feature::kVolumes)) gate_.lose();
+}
+
 Task<> MapFile::keep(Directory& directory) {
-    registry::KnownCluster kept;
-    auto read = offload_.run([&] {
-        if (const auto bytes = readSummed(folder_.mapPath(), registry::kMapFile)) (void)wire::decode(*bytes, kept);
-    });
-    co_await read;
+    const auto newKeys = [this] { return gate_.list().version > kept_.keys.version; };
     while (true) {
         const registry::ClusterMap& map = directory.map();
         const bool there = folder_.lost().empty(); // else another folder has its path, such as an unmounted disk's
-        if (there && (isNewer(map, kept.map) || (map.version == kept.map.version && folder_.format() != kept.level))) {
-            kept = {folder_.format(), map};
-            const std::string bytes = wire::encode(kept);
+        const bool newer = isNewer(map, kept_.map) || (map.version == kept_.map.version && folder_.format() != kept_.level);
+        if (there && (newer || newKeys())) {
+            kept_ = {folder_.format(), newer ? map : kept_.map, gate_.list()};
+            const std::string bytes = wire::encode(kept_);
             Result<> done = Ok{};
             auto job = offload_.run([&] { done = writeSummed(folder_.mapPath(), registry::kMapFile, bytes); });
             co_await job;
@@ -30,7 +34,7 @@ Task<> MapFile::keep(Directory& directory) {
         Sleep nap(ring_, kSecond);
         co_await nap;
         Event::Waiter due = directory.changed().wait(ring_, kMinute);
-        if (directory.map().version == kept.map.version) (void)co_await due;
+        if (directory.map().version == kept_.map.version && !newKeys()) (void)co_await due;
     }
     co_return Ok{};
 }

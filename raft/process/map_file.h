@@ -1,5 +1,5 @@
-// The last cluster map, in the folder of each metadata server: for `skua admin rebuild-registry`, if the registry is lost
-// completely.
+// The last cluster map and the list of named keys, in the folder of each metadata server. `skua admin rebuild-registry` needs
+// both if the registry is lost, and a starting server needs the keys until it has reached the registry.
 //
 //   registry ─ map ─► Directory ─► DIR/map          at most once a second, and only a map that has all groups
 //   DIR/map of some server ─ an administrator ─► REBUILD in the empty folder of a registry ─► its first rows
@@ -10,6 +10,7 @@
 
 #include <string>
 #include "core/async/offload.h"
+#include "core/net/gate.h"
 #include "raft/messages.h"
 #include "raft/process/data_dir.h"
 #include "raft/process/directory.h"
@@ -18,13 +19,17 @@ namespace skua::raft {
 
 class MapFile {
 public:
-    MapFile(Ring& ring, Offload& offload, const DataDir& folder) : ring_(ring), offload_(offload), folder_(folder) {}
+    MapFile(Ring& ring, Offload& offload, const DataDir& folder, net::Gate& gate)
+        : ring_(ring), offload_(offload), folder_(folder), gate_(gate) {}
+    void load();                       // gives the gate its stored list; it blocks
     Task<> keep(Directory& directory); // until the process ends
 
 private:
     Ring& ring_;
     Offload& offload_;
     const DataDir& folder_;
+    net::Gate& gate_;
+    registry::KnownCluster kept_;
 };
 
 // Is `map` to be kept in place of `kept`?

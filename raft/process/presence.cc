@@ -51,7 +51,9 @@ Task<> Presence::keep(registry::Register self, std::string dir, const Server& se
         beat.groups = otherThanMapped(server);
         beat.summaries = server.summaries();
         auto heard = co_await registrar_.query(kRegistryGroup, beat);
-        if (!heard) {
+        if (heard) {
+            gate_.hear(heard->keys);
+        } else {
             const Code code = heard.error().code;
             log::warn("heartbeat refused why=\"{}\"", heard.error().message());
             if (code == Code::NotFound) id_ = {}; // a registry that was made anew

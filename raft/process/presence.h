@@ -11,6 +11,7 @@
 #include "core/async/ring.h"
 #include "core/async/sync.h"
 #include "core/async/task.h"
+#include "core/net/gate.h"
 #include "core/net/group_caller.h"
 #include "raft/host/server.h"
 #include "raft/process/directory.h"
@@ -19,8 +20,8 @@ namespace skua::raft {
 
 class Presence {
 public:
-    Presence(Ring& ring, net::GroupCaller& registrar, const Directory& directory)
-        : ring_(ring), registrar_(registrar), directory_(directory) {}
+    Presence(Ring& ring, net::GroupCaller& registrar, const Directory& directory, net::Gate& gate)
+        : ring_(ring), registrar_(registrar), directory_(directory), gate_(gate) {}
 
     // For ever. `dir` is named when the process must end; `anew` is called when it shall begin again with an empty store.
     Task<> keep(registry::Register self, std::string dir, const Server& server, std::function<void()> anew);
@@ -38,6 +39,7 @@ private:
     Ring& ring_;
     net::GroupCaller& registrar_;
     const Directory& directory_;
+    net::Gate& gate_;
     ServerId id_;
     Incarnation incarnation_;
     Event changed_;

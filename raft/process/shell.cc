@@ -32,6 +32,7 @@
 #include "raft/process/rows_upkeep.h"
 #include "raft/replica/replica_rows.h"
 #include "raft/replica/with_backup.h"
+#include "registry/key_client.h"
 
 namespace skua::raft {
 
@@ -65,8 +66,8 @@ constexpr u64 kAskNs = 500 * kMillisecond;
 
 class Shell final : net::Handler, Guest {
 public:
-    Shell(Ring& ring, const HostOptions& options, HostRole role, net::Keys keys, DataDir dir, Directory::Addresses registry,
-          u64 cache_bytes, unsigned loops)
+    Shell(Ring& ring, const HostOptions& options, HostRole role, net::Keys keys, const std::string& key_file, DataDir dir,
+          Directory::Addresses registry, u64 cache_bytes, unsigned loops)
         : ring_(ring),
           options_(options),
           cacheBytes_(cache_bytes),
@@ -77,7 +78,8 @@ public:
           offload_(ring, 3, "host"),
           room_(ring, offload_, dir_, options.name, options.segment_bytes),
           credentials_(net::Credentials::server(keys_, options.name)),
-          network_(ring, credentials_, *this),
+          gate_(ring, keys_, key_file),
+          network_(ring, credentials_, *this, {.gate = &gate_}),
           pool_(ring, credentials_),
           directory_([registry = std::move(registry), old = dir_.registryOfOld()] {
               std::vector<std::string> all = registry();
@@ -90,9 +92,9 @@ public:
           registrar_(ring, pool_, directory_, ClientId{randomFromKernel() | 1}, Random(randomFromKernel()),
                      net::CallerLimits{.total_ns = 0}),
           peers_(ring, pool_, directory_),
-          presence_(ring, registrar_, directory_),
+          presence_(ring, registrar_, directory_, gate_),
           level_(ring, offload_, registrar_, presence_, dir_),
-          map_(ring, offload_, dir_) {
+          map_(ring, offload_, dir_, gate_) {
         directory_.installed = role_.mapped;
         if (role_.hinted) directory_.hinted = [this](const auto& disks) { role_.hinted(disks, room_.tight()); };
     }
@@ -154,6 +156,7 @@ public:
         }
         log::info("recovered records={} foreign={} groups={} bytes={} ms={}", records, foreign, server_->appliedIndexes().size(),
                   bytes, (ring_.now().value - began) / kMillisecond);
+        map_.load();
         TRY_OK(network_.listen(options_.common.listen));
         TRY(told_, net::waitForAddressToTell(network_.address(), options_.advertise, registryNow()));
         if (!options_.address_file.empty()) TRY_OK(tellAddress());
@@ -185,6 +188,8 @@ public:
         ring_.spawn(presence_.keep(std::move(self), dir_.path(), *server_, [this] { beginAnew(); }));
         ring_.spawn(level_.follow(*server_));
         ring_.spawn(map_.keep(directory_));
+        ring_.spawn(
+            registry::followKeys(registrar_, gate_, [this] { directory_.changed().pulse(); }, [this] { return stopping_; }));
         ring_.spawn(flushes());
         if (!options_.monitor.empty()) ring_.spawn(tellWatchers());
         ring_.spawn(room_.watch(*server_, *log_, *kv_, presence_.changed()));
@@ -259,6 +264,7 @@ private:
     void startForming() {
         registry::RegistryConfig config = *role_.bootstrap;
         config.cluster = keys_.cluster();
+        config.keys = net::firstKeysOf(keys_);
         auto here = [this](std::string format) {
             // Who makes a cluster has no earlier release to go back to: the level rises as soon as all servers are there.
             if (const auto raised = dir_.raiseFormat(kLevel); !raised)
@@ -309,14 +315,12 @@ private:
     // --- net::Handler --------------------------------------------------------------------------------------
     void request(const net::Peer& peer, net::Reply reply, net::Message&& message) override {
         const bool server = peer.role == net::Role::kServer;
-        const u64 token = ++lastToken_;
         if (message.kind == net::Kind::kGroup) {
-            if (peer.protocol < kProtocol) olderAskers_.emplace(token, net::tagIn(message.body));
-            replies_.emplace(token, std::move(reply));
-            server_->arrive(token, {peer.connection, server, peer.protocol}, message.body, effects_);
+            const u64 token = open_.open(message, std::move(reply));
+            server_->arrive(token, {peer.connection, server, peer.protocol, peer.limits}, message.body, effects_);
         } else if (message.kind == net::Kind::kHost) {
             if (!server) return reply.fail(Error(Code::NotPermitted, "only servers of this cluster may send this"));
-            replies_.emplace(token, std::move(reply));
+            const u64 token = open_.open(message, std::move(reply));
             if (!formatsOurs(message.body))
                 effects_.host_replies.push_back({token, Error(Code::Invalid, options_.name + " is a server of another kind")});
             else server_->hostRequest(now(), token, message.body, effects_);
@@ -342,14 +346,6 @@ private:
         return !format || (ours(format->group) && format->cluster == keys_.cluster());
     }
 
-    // A client of an older protocol is told that it must be upgraded, in place of an answer that it could not read.
-    void checkLevel(const net::Reply& to, u64 token, net::GroupReply& reply) {
-        const auto asked = olderAskers_.extract(token);
-        if (asked.empty() || !role_.answerLevel) return;
-        const u32 needed = role_.answerLevel(asked.mapped(), reply.body.value);
-        if (needed > to.protocol()) reply = {reply.age, to.tooNew(needed), {}};
-    }
-
     // --- a turn's end: Guest ----------------------------------------------------------------------------------
     void prepare() override { carryOut(); }
 
@@ -363,31 +359,7 @@ private:
         for (const std::string& line : now_due.said) log::error("{}", line);
         for (auto& f : now_due.frames) sendFrame(f.to, std::move(f.body));
         if (now_due.flush_rows != 0) tasks_.spawn(flushFor(now_due.flush_rows));
-        // Dropped unanswered, they are told that the outcome is not known here.
-        for (u64 token : now_due.lost) replies_.erase(token), olderAskers_.erase(token);
-        for (auto& r : now_due.replies) {
-            auto at = replies_.find(r.token);
-            if (at == replies_.end()) continue;
-            checkLevel(at->second, r.token, r.reply);
-            net::Message message;
-            message.kind = net::Kind::kGroup;
-            message.body = wire::encode(r.reply);
-            at->second.send(std::move(message));
-            replies_.erase(at);
-        }
-        for (auto& r : now_due.host_replies) {
-            auto at = replies_.find(r.token);
-            if (at == replies_.end()) continue;
-            if (r.reply) {
-                net::Message message;
-                message.kind = net::Kind::kHost;
-                message.body = std::move(*r.reply);
-                at->second.send(std::move(message));
-            } else {
-                at->second.fail(r.reply.error());
-            }
-            replies_.erase(at);
-        }
+        open_.answer(now_due);
         if (server_->behind() || server_->wantsTurn() || rows_->wantsSettling()) behind_.pulse();
         for (auto& f : now_due.fetches) tasks_.spawn(fetch(std::move(f)));
         for (const GroupId group : now_due.freed) tasks_.spawn(upkeep_->giveBack(group));
@@ -534,7 +506,9 @@ private:
     }
     Task<> tellWatchers() {
         while (!stopping_) {
-            monitor_.publish(observed(*server_, role_.kind, now()));
+            net::Observed seen = observed(*server_, role_.kind, now());
+            network_.observe(seen.samples);
+            monitor_.publish(std::move(seen));
             Sleep nap(ring_, toNextMultiple(ring_.now(), net::kObserveNs));
             co_await nap;
         }
@@ -592,6 +566,7 @@ private:
     Offload offload_;
     RoomWatch room_;
     net::Credentials credentials_;
+    net::Gate gate_;
     net::Server network_;
     net::Address told_; // to others: where this process is
     net::Monitor monitor_;
@@ -609,15 +584,13 @@ private:
     std::unique_ptr<SegmentLog> log_;
     Effects effects_;
     bool mended_ = false; // perhaps without its last entries, and no entry that says so is durable yet
-    std::map<u64, net::Reply> replies_;
-    std::map<u64, u8> olderAskers_; // of those, clients of an older protocol: the tags of their requests
-    struct Way {                    // to another host
+    OpenRequests open_{role_.requests};
+    struct Way { // to another host
         u32 under_way = 0;
         Monotonic asked; // for an answer
     };
     std::map<ServerId, Way> ways_;
     TaskGroup tasks_;
-    u64 lastToken_ = 0;
     Event behind_;
     Monotonic lastAppend_, clockSaid_;
     bool stopping_ = false;
@@ -684,7 +657,7 @@ int runHost(const HostOptions& options, HostRole role) {
         if (!addresses) return {};
         return *addresses;
     };
-    auto shell = std::make_unique<Shell>(*ring, options, std::move(role), *keys, std::move(*dir), registry, *cache, *loops);
+    auto shell = std::make_unique<Shell>(*ring, options, std::move(role), *keys, *key, std::move(*dir), registry, *cache, *loops);
     if (auto opened = shell->open(); !opened) return fail(opened.error().message());
     shell->start();
     ring->spawn(endOnSignal(signals));

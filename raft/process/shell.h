@@ -18,6 +18,7 @@
 #include "raft/log/segment_log.h"
 #include "raft/process/data_dir.h"
 #include "raft/process/directory.h"
+#include "raft/process/open_requests.h"
 #include "raft/process/room_watch.h"
 
 namespace skua::raft {
@@ -28,8 +29,7 @@ struct HostRole {
     registry::ServerRole role{};
     // Makes the machine of a group; of another kind than the role's: null.
     std::function<std::unique_ptr<StateMachine>(GroupId, const net::Keys&)> machine;
-    // What an encoded answer to the request with this tag needs of who hears it (core/wire/level.h).
-    u32 (*answerLevel)(u8 tag, std::string_view answer) = nullptr;
+    RequestKinds requests;
     // Told of every map that this process installs; for admit() of its machines.
     std::function<void(const registry::ClusterMap&)> mapped{};
     // Told every few seconds what the disks of blocks have reported, and whether this server's own disk is filling up.

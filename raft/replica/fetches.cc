@@ -20,7 +20,7 @@ u64 Fetches::beginFor(Monotonic now, const std::deque<Entry>& entries, const Rep
     for (const Entry& entry : entries | std::views::take(together_)) {
         coveredUpTo_ = entry.index;
         if (entry.kind != EntryKind::kCommand || !rows.machine().waitsForRows(entry.payload.value)) continue;
-        const Command command{entry.client, entry.request, entry.server, entry.own, entry.payload.value};
+        const Command command = entry.command();
         jobs.push_back(rows.machine().prefetch({entry.wall, entry.age, true, rows.level()}, command));
     }
     return begin(now, std::move(jobs), true, out);

@@ -88,8 +88,8 @@ public:
     // `after_ns`, the rows are dropped. The log and the vote stay, so the group can come back like one whose rows were lost.
     void freeIfLeft(Moment now, const Members& mapped, Index configuration, u64 after_ns, Effects& out);
 
-    void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
-        requests_.ask(now, token, from_server, std::move(request), std::move(also), out);
+    void ask(Moment now, u64 token, const From& from, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
+        requests_.ask(now, token, from, std::move(request), std::move(also), out);
         tellNews(now, out);
     }
     // Appends an entry if we lead. OutcomeUnknown: the replica went down meanwhile.

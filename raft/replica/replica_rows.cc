@@ -40,7 +40,7 @@ bool ReplicaRows::applyCommand(store::Transaction& t, const Entry& entry, bool c
             return true;
         }
     }
-    const Command command{entry.client, entry.request, entry.server, entry.own, entry.payload.value};
+    const Command command = entry.command();
     cached_only = cached_only && !kv_.failed() && machine_->waitsForRows(command.body);
     if (cached_only) kv_.beginCachedOnly();
     machine_->apply(t, {entry.wall, entry.age, true, level_}, command, outcome);

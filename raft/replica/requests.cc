@@ -34,8 +34,8 @@ void Requests::answer(std::vector<u64> tokens, const Answer& answer, Age age, Ef
     for (const u64 token : tokens) shared_.replies.give(token, age, answer.error, answer.body, out);
 }
 
-void Requests::ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
-    ask(now, {token, from_server, std::move(request), std::move(also)}, out);
+void Requests::ask(Moment now, u64 token, const From& from, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
+    ask(now, {token, from, std::move(request), std::move(also)}, out);
 }
 
 bool Requests::triesCache(const Asked& asked) const {
@@ -107,7 +107,7 @@ void Requests::finishQuery(Moment now, Query query, Effects& out) {
 
 void Requests::ask(Moment now, Asked asked, Effects& out) {
     const u64 token = asked.token;
-    const bool from_server = asked.from_server;
+    const bool from_server = asked.from.server;
     net::GroupRequest& request = asked.request;
     std::vector<u64>& also = asked.also;
     Replies& replies = shared_.replies;
@@ -145,6 +145,8 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
         confirming_.emplace(token, std::move(question));
         return;
     }
+    if (command.limits && !time.has(Feature::kVolumes))
+        return replies.give(token, also, told, Error(Code::Busy, "the group has not reached the cluster's level yet"), {}, out);
     if (kind == StateMachine::Class::kQuery) return askRead(now, std::move(asked), false, out);
     if (kind == StateMachine::Class::kVolatile) {
         Answer answer = replica_.tell(now, command, out);
@@ -203,6 +205,7 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
     entry.lowest = request.lowest;
     entry.base = request.base;
     entry.server = from_server;
+    if (command.limits) entry.limits = *command.limits;
     entry.age = leastAge(request.body.value);
     entry.payload = std::move(request.body);
     const Error refused = replica_.propose(now, std::move(entry), out);

@@ -17,6 +17,7 @@
 #include "raft/consensus/entry.h"
 #include "raft/consensus/group_io.h"
 #include "raft/consensus/moment.h"
+#include "raft/host/admission.h"
 #include "raft/host/effects.h"
 #include "raft/replica/group_loops.h"
 
@@ -39,7 +40,7 @@ public:
     Requests(Replica& replica, Shared& shared) : replica_(replica), shared_(shared) {}
 
     // `also`: tokens of other requests that ask for the very same.
-    void ask(Moment now, u64 token, bool from_server, net::GroupRequest&& request, std::vector<u64> also, Effects& out);
+    void ask(Moment now, u64 token, const From& from, net::GroupRequest&& request, std::vector<u64> also, Effects& out);
     void fetched(Moment now, u64 number, Effects& out);
     // With several loops, ask() queues the reads of rows until the host calls these two.
     GroupLoops::Work readsToAnswer(Moment now);
@@ -72,11 +73,11 @@ private:
     };
     struct Asked {
         u64 token = 0;
-        bool from_server = false;
+        From from;
         net::GroupRequest request;
         std::vector<u64> also;
         bool fetched = false;
-        Command command() const { return {request.client, request.request, from_server, false, request.body.value}; }
+        Command command() const { return {request.client, request.request, from.server, false, request.body.value, from.limits}; }
     };
     struct Query {
         Asked asked;

@@ -13,12 +13,14 @@ std::string show(ContentId c) { return "content " + number(c.value); }
 // 9.
 void checkTotals(const store::Reader& rows, Problems& out) {
     TotalsRow right;
+    u64 volumes = 0;
     std::string cursor;
     do {
-        if (!countPart(rows, cursor, 1u << 20, right)) break;
+        if (!countPart(rows, cursor, 1u << 20, right, &volumes)) break;
     } while (!cursor.empty());
     const TotalsRow kept = Totals::get(rows, {}).value_or(TotalsRow{});
     if (!(kept == right)) out.push_back("totals say " + wire::toString(kept) + ", there are " + wire::toString(right));
+    if (volumes != digestOfVolumes(rows)) out.emplace_back("the totals of a volume differ from what it has");
 }
 
 // Every content is named once, and has no spans else.
@@ -35,6 +37,10 @@ void checkNames(const store::Reader& rows, Problems& out) {
                    [&](const ExpiryKey& key, const Expiry&) { return key.kind != ExpiryKind::kDyingContent || name({key.id}); });
     SmallContents::scan(rows, OnlyKey{}, [&](const ContentKey& key, const SmallRow&) {
         if (!named.contains(key.content)) out.push_back(show(key.content) + " has bytes, and nothing names it");
+        return true;
+    });
+    ContentVolumes::scan(rows, OnlyKey{}, [&](const ContentKey& key, const VolumeKey&) {
+        if (!named.contains(key.content)) out.push_back(show(key.content) + " has a volume, and nothing names it");
         return true;
     });
     std::map<std::pair<ContentId, u64>, i64> uncounted; // pages, by window
@@ -62,7 +68,7 @@ struct Node {
     bool directory = false, closed = false;
     InodeId parent;
     i32 entries = 0, pasts = 0, subdirectories = 0;
-    InodeId named_in;
+    InodeId named_in, volume;
 };
 
 } // namespace
@@ -89,6 +95,7 @@ Problems checkAcross(const std::vector<const store::Reader*>& shards) {
             Node& n = nodes[key.inode];
             n.nlink = row.nlink;
             n.pins = row.pins;
+            n.volume = row.volume;
             n.directory = row.directory.has_value();
             n.closed = n.directory && row.directory->closed;
             if (n.directory) n.parent = row.directory->parent;
@@ -97,7 +104,12 @@ Problems checkAcross(const std::vector<const store::Reader*>& shards) {
     }
     auto at = [&](InodeId dir, InodeId target, std::string_view what) -> Node* {
         auto node = nodes.find(target);
-        if (node != nodes.end()) return &node->second;
+        if (node != nodes.end()) {
+            const InodeId outside = node->second.volume == target ? InodeId{} : node->second.volume;
+            if (const auto from = nodes.find(dir); from != nodes.end() && from->second.volume != outside)
+                out.push_back(std::string(what) + " of directory " + number(dir.value) + " leads into another volume");
+            return &node->second;
+        }
         out.push_back(std::string(what) + " of directory " + number(dir.value) + " names inode " + number(target.value) +
                       ", which is not there");
         return nullptr;

@@ -9,6 +9,7 @@
 //     inode ID NLINK PINS PARENT CLOSED     every inode; PARENT 0 and CLOSED 0 but for directories
 //     entry DIR TARGET                      every name that can be seen, and what it names
 //     past DIR TARGET                       every past name
+//     in ID VOLUME, from TARGET VOLUME      if asked for: every inode outside the root volume, and every name and past name there
 //     busy TXN DIR UNTIL NAME               every locked name; UNTIL 0: a current one. 8: the transaction has not ended
 //     busy 1                                every message still in the outbox: 1 and 3 may not hold yet
 #pragma once
@@ -28,8 +29,11 @@ Problems checkAcross(const std::vector<const store::Reader*>& shards);
 // is none of ours. All but 9 (countPart) and what needs everything at once (contents that nobody names, or two).
 // Looks at no more than `rows`: the entries of a directory and the spans of a content count, too, and may take several parts.
 // What changes in between is not judged, or judged by what it was: look twice before you believe a problem.
-Result<> checkPart(const store::Reader&, std::string& cursor, u32 rows, Problems& problems, std::vector<std::string>& facts);
+Result<> checkPart(const store::Reader&, std::string& cursor, u32 rows, Problems& problems, std::vector<std::string>& facts,
+                   bool volumes = false);
 // 9 in parts, likewise: adds what the totals should be because of these rows.
-Result<> countPart(const store::Reader&, std::string& cursor, u32 rows, TotalsRow& counted);
+Result<> countPart(const store::Reader&, std::string& cursor, u32 rows, TotalsRow& counted, u64* volumes = nullptr);
+// What `volumes` should add up to (totals::digestOf).
+u64 digestOfVolumes(const store::Reader&);
 
 } // namespace skua::shard::invariants

@@ -10,6 +10,7 @@
 #include "shard/content/patches.h"
 #include "shard/content/small_contents.h"
 #include "shard/content/span_rows.h"
+#include "shard/space/totals.h"
 
 namespace skua::shard::invariants {
 namespace {
@@ -197,6 +198,8 @@ bool checkNamed(const store::Reader& rows, const std::string& who, const Row& ro
             out.push_back(who + " has another size than its inline bytes");
         return true;
     }
+    if (ContentVolumes::get(rows, {row.content}).value_or(VolumeKey{}).volume != row.volume)
+        out.push_back(who + " is in another volume than its content");
     if (c.covered != row.size) out.push_back(fmt::format("{}: spans cover {} of {} bytes", who, c.covered, row.size));
     if (c.entries != edited.patched_pages || c.patch_bytes != edited.patch_bytes ||
         (c.entries > 0 && c.stored != edited.span_bytes))
@@ -369,18 +372,26 @@ Result<> inParts(std::string_view order, std::string& cursor, u32 budget, F&& ch
 }
 
 bool checkTable(const store::Reader& rows, char table, std::string& after, Step& step, Problems& out,
-                std::vector<std::string>& facts) {
+                std::vector<std::string>& facts, bool volumes) {
+    InodeId last_dir, its_volume;
+    const auto tellVolume = [&](InodeId dir, InodeId target) {
+        if (!volumes || target.none()) return;
+        if (std::exchange(last_dir, dir) != dir) its_volume = Inodes::get(rows, {dir}).value_or(Inode{}).volume;
+        if (!its_volume.none()) facts.push_back(fmt::format("from {} {}", target.value, its_volume.value));
+    };
     switch (table) {
         case 'i':
             return part<Inodes>(rows, after, step, [&](const InodeKey& key, const Inode& row) {
                 if (!checkInode(rows, key.inode, row, step, out)) return false;
                 facts.push_back(inodeFact(key.inode, row));
+                if (volumes && !row.volume.none()) facts.push_back(fmt::format("in {} {}", key.inode.value, row.volume.value));
                 return true;
             });
         case 'e': {
             InodeId there;
             return part<Entries>(rows, after, step, [&](const EntryKey& key, const Entry& row) {
                 if (!row.target.none()) facts.push_back(fmt::format("entry {} {}", key.dir.value, row.target.value));
+                tellVolume(key.dir, row.target);
                 if (row.lock != TxnId{}) facts.push_back(lockFact(row.lock, key.dir, {}, key.name));
                 if (key.dir != there && !Inodes::has(rows, {key.dir}))
                     out.push_back(fmt::format("an entry of directory {}, which is not there", key.dir.value));
@@ -395,6 +406,7 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
         case 'p':
             return part<PastEntries>(rows, after, step, [&](const PastEntryKey& key, const PastEntryRow& row) {
                 facts.push_back(fmt::format("past {} {}", key.dir.value, row.target.value));
+                tellVolume(key.dir, row.target);
                 if (row.lock != TxnId{}) facts.push_back(lockFact(row.lock, key.dir, key.until.wall(), key.name));
                 return true;
             });
@@ -429,30 +441,40 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
 } // namespace
 
 Result<> checkPart(const store::Reader& rows, std::string& cursor, u32 budget, Problems& problems,
-                   std::vector<std::string>& facts) {
+                   std::vector<std::string>& facts, bool volumes) {
     return inParts("ievptogq", cursor, budget, [&](char table, std::string& after, Step& step) {
-        return checkTable(rows, table, after, step, problems, facts);
+        return checkTable(rows, table, after, step, problems, facts, volumes);
     });
 }
 
-Result<> countPart(const store::Reader& rows, std::string& cursor, u32 budget, TotalsRow& counted) {
+u64 digestOfVolumes(const store::Reader& rows) {
+    u64 digest = 0;
+    TotalsOfVolumes::scan(rows, TotalsOfVolumes::All{}, [&](const VolumeKey& key, const TotalsRow& row) {
+        digest += totals::digestOf(key.volume, row);
+        return true;
+    });
+    return digest;
+}
+
+Result<> countPart(const store::Reader& rows, std::string& cursor, u32 budget, TotalsRow& counted, u64* volumes) {
+    const auto count = [&](InodeId volume, const TotalsRow& more) {
+        counted += more;
+        if (volumes) *volumes += totals::digestOf(volume, more);
+        return true;
+    };
     return inParts("ivg", cursor, budget, [&](char table, std::string& after, Step& step) {
         switch (table) {
             case 'i':
                 return part<Inodes>(rows, after, step, [&](const InodeKey& key, const Inode& row) {
-                    counted.inodes++;
-                    if (row.directory) {
-                        counted.directories += !row.directory->closed;
-                        return true;
-                    }
-                    counted.files += key.inode.isFile() && row.nlink > 0;
-                    (row.nlink > 0 ? counted.bytes : counted.past_bytes) += static_cast<i64>(row.stored);
-                    return true;
+                    TotalsRow one{.inodes = 1};
+                    one.directories = row.directory && !row.directory->closed;
+                    one.files = key.inode.isFile() && row.nlink > 0;
+                    if (!row.directory) (row.nlink > 0 ? one.bytes : one.past_bytes) = static_cast<i64>(row.stored);
+                    return count(row.volume, one);
                 });
             case 'v':
                 return part<PastContentRows>(rows, after, step, [&](const PastContentKey&, const PastContentRow& row) {
-                    counted.past_bytes += static_cast<i64>(row.stored);
-                    return true;
+                    return count(row.volume, {.past_bytes = static_cast<i64>(row.stored)});
                 });
             default:
                 return part<Garbage>(rows, after, step, [&](const GarbageKey&, const Nothing&) {

@@ -71,17 +71,23 @@ bool dieALittle(Context& ctx, ContentId content) {
     return false;
 }
 
-// `apart`: its bytes are in a SmallRow.
-void die(Context& ctx, ContentId content, bool apart) {
-    if (apart) SmallContents::erase(ctx.rows, {content});
+void die(Context& ctx, ContentId content) {
     if (dieALittle(ctx, content)) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingContent, content.value);
+}
+
+// The content of an Inode or a PastContentRow.
+template <class Row>
+void dieWith(Context& ctx, const Row& row) {
+    if (row.apart) SmallContents::erase(ctx.rows, {row.content});
+    if (!row.volume.none()) ContentVolumes::erase(ctx.rows, {row.content});
+    die(ctx, row.content);
 }
 
 // The row goes, its content stays.
 void erasePast(Context& ctx, InodeId inode, Wall until, const PastContentRow& row, bool filed) {
     PastContentRows::erase(ctx.rows, {inode, wire::Newest::of(until)});
     if (filed) expiry::unfile(ctx, row.filed, ExpiryKind::kPastContent, inode.value, until.value);
-    totals::add(ctx, {.past_bytes = -static_cast<i64>(row.stored)});
+    totals::add(ctx, {.past_bytes = -static_cast<i64>(row.stored)}, row.volume);
 }
 
 // Some of a dead inode's past contents; files the rest.
@@ -94,7 +100,7 @@ void pastsDie(Context& ctx, InodeId inode) {
     });
     for (const auto& [until, row] : pasts) {
         erasePast(ctx, inode, until, row, true);
-        die(ctx, row.content, row.apart);
+        dieWith(ctx, row);
     }
     if (pasts.size() == kPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingInode, inode.value);
 }
@@ -111,8 +117,11 @@ Result<PastContentRow> loadPast(const Context& ctx, InodeId inode, Wall until) {
 Result<> checkProof(const Reading& r, const BlockRef& b, u32 length, const Proof& proof) {
     const Receipt receipt{b.service, proof.incarnation, b.id, length, b.sum, proof.mac};
     const auto named = [&] { return "block " + std::to_string(b.id.n) + " on service " + std::to_string(b.service.value); };
-    if (!receiptHolds(r.keys.receiptKey(b.service), receipt))
+    if (!r.keys.any([&](const net::Generation& one) { return receiptHolds(one.receiptKey(b.service), receipt); })) {
+        if (r.keys.inUse().number() > 0)
+            return Error(Code::Stale, named() + ": its receipt is not valid with the cluster's present key; write it anew");
         return Error(Code::Invalid, named() + ": its receipt is not by that service for these bytes");
+    }
     if (r.disks && r.disks->standing(b.service) == Standing::kLost && r.disks->state(b.service) == registry::DiskState::kRemoved)
         return Error(Code::Stale, named() + ": that disk was removed from the cluster; write it anew");
     const Incarnation now = r.disks ? r.disks->current(b.service, proof.incarnation) : proof.incarnation;
@@ -239,15 +248,16 @@ Result<> make(Context& ctx, ReservationId id, const NewContent& c, Inode& inode)
 
 void toPast(Context& ctx, InodeId id, const Inode& inode) {
     if (inode.content.none()) return;
-    if (inode.size == 0) return die(ctx, inode.content, inode.apart);
+    if (inode.size == 0) return dieWith(ctx, inode);
     // The inode does not know its directory (it may have several), so the shard's own policy decides.
     const expiry::Fate fate = expiry::fateOf(ctx, ctx.config.policy);
     const Wall until = ctx.now.wall;
     PastContentRow row{inode.content,      inode.generation, inode.size,      inode.stored, inode.mtime,
                        inode.inline_bytes, fate.purge,       fate.not_before, {},           inode.apart};
+    row.volume = inode.volume;
     row.filed = expiry::file(ctx, Due::at(fate.purge), ExpiryKind::kPastContent, id.value, until.value);
     PastContentRows::put(ctx.rows, {id, wire::Newest::of(until)}, row);
-    totals::add(ctx, {.past_bytes = static_cast<i64>(row.stored)});
+    totals::add(ctx, {.past_bytes = static_cast<i64>(row.stored)}, row.volume);
 }
 
 Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode) {
@@ -265,7 +275,7 @@ Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode) {
 }
 
 void inodeDied(Context& ctx, InodeId id, const Inode& inode) {
-    if (!inode.content.none()) die(ctx, inode.content, inode.apart);
+    if (!inode.content.none()) dieWith(ctx, inode);
     pastsDie(ctx, id);
 }
 
@@ -299,7 +309,7 @@ void expire<ExpiryKind::kPastContent>(Context& ctx, const ExpiryKey& key, const 
         return;
     }
     contents::erasePast(ctx, inode, {key.extra}, *row, false);
-    contents::die(ctx, row->content, row->apart);
+    contents::dieWith(ctx, *row);
 }
 
 template <>
@@ -319,12 +329,12 @@ void expire<ExpiryKind::kStaged>(Context& ctx, const ExpiryKey& key, const Expir
     }
     PROBE("a staged content was given up");
     Staged::erase(ctx.rows, {content});
-    contents::die(ctx, content, false);
+    contents::die(ctx, content);
 }
 
 template <>
 void expire<ExpiryKind::kDyingContent>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    contents::die(ctx, {key.id}, false);
+    contents::die(ctx, {key.id});
 }
 
 template <>

@@ -72,18 +72,25 @@ Result<ReserveIds::Reply> make(Context& ctx, const ReserveIds& op) {
     const Age until = row.until = Age{ctx.now.age.value + livesFor(row)};
     Reservations::put(ctx.rows, {id}, row);
     expiry::file(ctx, Due::at(until), ExpiryKind::kReservation, id.value);
+    // Replicas store this answer, and during a rotation they may use different keys.
+    if (ctx.now.has(Feature::kVolumes)) return ReserveIds::Reply{id, first, count, {}};
     const ContentId of_first = ContentId::make(first, ctx.config.shard);
     return ReserveIds::Reply{id, first, count, readKeyOf(ctx.keys.readKeyKey(), of_first)};
 }
 
-Result<ReservationRow> use(Context& ctx, ReservationId id) {
-    auto row = Reservations::get(ctx.rows, {id});
-    if (!row || row->client != ctx.client) {
+Result<ReservationRow> ownedBy(const store::Reader& rows, ClientId client, ReservationId id) {
+    const auto row = Reservations::get(rows, {id});
+    if (!row || row->client != client) {
         PROBE("a reservation is used after its end");
         return Error(Code::Expired, show(id) + " is not this client's, or not any more: reserve again and write anew");
     }
-    prolong(ctx, id, *row);
     return *row;
+}
+
+Result<ReservationRow> use(Context& ctx, ReservationId id) {
+    TRY(ReservationRow row, ownedBy(ctx.rows, ctx.client, id));
+    prolong(ctx, id, row);
+    return row;
 }
 
 Result<> checkInRange(const Context& ctx, const ReservationRow& row, u64 counter, ShardId shard) {

@@ -26,7 +26,9 @@ constexpr bool isToCome(const CounterRow& counters, ReservationId id) {
 // The leader's check before make().
 Result<> admitMore(const Reading&);
 Result<ReserveIds::Reply> make(Context&, const ReserveIds&);
-// It lives and is this client's; prolongs it. Expired with what to do if not.
+// It lives and is this client's. Expired with what to do if not.
+Result<ReservationRow> ownedBy(const store::Reader&, ClientId, ReservationId);
+// The same, and prolongs it.
 Result<ReservationRow> use(Context&, ReservationId);
 // Within the counters of the row, of this shard: an inode's or a content's id. Invalid if not.
 Result<> checkInRange(const Context&, const ReservationRow&, u64 counter, ShardId shard);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "core/base/probe.h"
 #include "shard/content/contents.h"
+#include "shard/content/small_contents.h"
 #include "shard/names/entries.h"
 #include "shard/names/expiry.h"
 #include "shard/names/holds.h"
@@ -26,11 +27,15 @@ void addUsage(TotalsRow& totals, const Inode& row, i64 sign) {
     (row.nlink > 0 ? totals.bytes : totals.past_bytes) += sign * static_cast<i64>(row.stored);
 }
 
+bool hasSpans(const Inode& row) { return !row.content.none() && !small::is(row); }
+
 void recount(Context& ctx, const std::optional<Inode>& before, const Inode* after) {
     TotalsRow difference;
     if (before) addUsage(difference, *before, -1);
     if (after) addUsage(difference, *after, 1);
-    totals::add(ctx, difference);
+    if (before || after) totals::add(ctx, difference, after ? after->volume : before->volume);
+    if (after && !after->volume.none() && hasSpans(*after) && !(before && before->content == after->content && hasSpans(*before)))
+        ContentVolumes::put(ctx.rows, {after->content}, {after->volume});
     quotas::count(ctx, before ? &*before : nullptr, after);
 }
 
@@ -154,6 +159,19 @@ void reconsider(Context& ctx, InodeId id) {
     remove(ctx, id);
     if (id.isFile()) locks::forget(ctx, id);
     if (id.isFile()) contents::inodeDied(ctx, id, *row);
+}
+
+void placeIn(const store::Reader& rows, InodeId dir, Inode& row) {
+    const auto parent = Inodes::get(rows, {dir});
+    if (!parent) return;
+    row.quota = quotas::rootOf(*parent);
+    row.volume = parent->volume;
+}
+
+void dropPrivileges(const Context& ctx, Inode& row) {
+    if (!ctx.limits || !ctx.limits->squash) return;
+    row.mode &= ~kSetId;
+    std::erase_if(row.xattrs, [](const Xattr& xattr) { return xattr.name == kCapabilities; });
 }
 
 Result<> checkXattr(std::string_view name, const Bytes& value) {

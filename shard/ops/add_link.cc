@@ -7,6 +7,7 @@ template <>
 Result<Done> act<AddLink>(Context& ctx, TxnId, const AddLink& op) {
     TRY(Inode row, inodes::load(ctx.config, ctx.rows, op.inode));
     TRY_OK(inodes::addLink(ctx, row));
+    TRY_OK(checkSameVolume(row.volume, op.volume));
     TRY_OK(checkSameQuota(row.quota, op.quota));
     inodes::store(ctx, op.inode, row);
     return Done{};

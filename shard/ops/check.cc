@@ -9,7 +9,7 @@ Result<Check::Reply> read(const Reading& r, const Check& op) {
     constexpr u32 kRows = 2'000; // some ms
     Check::Reply reply;
     std::string cursor = op.cursor.value;
-    TRY_OK(invariants::checkPart(r.rows, cursor, kRows, reply.problems, reply.facts));
+    TRY_OK(invariants::checkPart(r.rows, cursor, kRows, reply.problems, reply.facts, op.volumes));
     reply.cursor.value = std::move(cursor);
     return reply;
 }

@@ -12,6 +12,8 @@ Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
     if (op.dir == kRoot) return Error(Code::NotPermitted, "the root stays");
     TRY(Inode row, inodes::load(ctx.config, ctx.rows, op.dir));
     if (!row.directory) return Error(Code::NotDirectory, show(op.dir));
+    if (op.volume && row.volume != op.dir) return Error(Code::Invalid, "this directory is not the top of a volume");
+    if (!op.volume && row.volume == op.dir) return Error(Code::NotPermitted, "this is a volume; `skua volume remove` removes it");
     if (row.directory->closed) return Done{}; // this transaction's: it holds the only name
     if (row.directory->entries != 0) return Code::NotEmpty;
     if (ctx.now.has(Feature::kDirectoryHolds) && holds::heldByAnother(ctx, op.dir))

@@ -6,7 +6,6 @@
 #include "shard/names/entries.h"
 #include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/space/quotas.h"
 
 namespace skua::shard {
 
@@ -30,7 +29,7 @@ Result<CommitFile::Reply> apply(Context& ctx, const CommitFile& op) {
     auto same = [](const Xattr& a, const Xattr& b) { return a.name == b.name; };
     if (std::adjacent_find(inode.xattrs.begin(), inode.xattrs.end(), same) != inode.xattrs.end())
         return Error(Code::Invalid, "an attribute is there twice");
-    inode.quota = quotas::rootOf(ctx.rows, op.dir);
+    inodes::placeIn(ctx.rows, op.dir, inode);
     inodes::add(ctx, op.inode, inode);
     CommitFile::Reply reply;
     if (op.commit_mode == CommitMode::kReplace) {

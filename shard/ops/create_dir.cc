@@ -1,5 +1,6 @@
 #include <sys/stat.h>
 #include "shard/names/inodes.h"
+#include "shard/names/policy.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {
@@ -10,7 +11,9 @@ Result<CreateDir::Reply> act<CreateDir>(Context& ctx, TxnId, const CreateDir& op
     TRY(Inode row, inodes::fresh(ctx, op.dir, InodeType::kDirectory, S_IFDIR | (op.mode & 07777), op.uid, op.gid));
     row.directory.emplace();
     row.directory->parent = op.parent;
-    row.directory->resolved = ctx.config.policy; // another one comes with SetParent
+    row.volume = op.volume;
+    row.directory->own = op.own;
+    row.directory->resolved = inherit(op.own, inherit(op.above, ctx.config.policy)); // another one may come with SetParent
     inodes::add(ctx, op.dir, row);
     return CreateDir::Reply{inodes::attributesOf(op.dir, row)};
 }

@@ -20,6 +20,7 @@ Result<EditContent::Reply> apply(Context& ctx, const EditContent& op) {
     TRY(EditContent::Reply reply, contents::edit(ctx, op, inode));
     inode.mtime = op.mtime.value_or(ctx.stamp());
     inodes::setSome(inode, op);
+    inodes::dropPrivileges(ctx, inode);
     inode.ctime = changeTime(op.ctime, inode.ctime, ctx.stamp());
     inodes::store(ctx, op.inode, inode);
     reply.attributes = inodes::attributesOf(op.inode, inode);

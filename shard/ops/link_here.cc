@@ -13,7 +13,9 @@ Result<LinkHere::Reply> apply<LinkHere>(Context& ctx, const LinkHere& op) {
     TRY_OK(entries::add(ctx, op.dir, op.name, op.inode));
     TRY(Inode row, inodes::load(ctx.config, ctx.rows, op.inode));
     TRY_OK(inodes::addLink(ctx, row));
-    TRY_OK(checkSameQuota(row.quota, quotas::rootOf(ctx.rows, op.dir)));
+    TRY(const Inode dir, inodes::load(ctx.config, ctx.rows, op.dir));
+    TRY_OK(checkSameVolume(row.volume, dir.volume));
+    TRY_OK(checkSameQuota(row.quota, quotas::rootOf(dir)));
     inodes::store(ctx, op.inode, row);
     return LinkHere::Reply{inodes::attributesOf(op.inode, row)};
 }

@@ -19,7 +19,7 @@ Result<LockEntry::Reply> act<LockEntry>(Context& ctx, TxnId txn, const LockEntry
         return Error(Code::NotFound, "name " + op.name.substr(0, 120));
     entry.lock = txn;
     Entries::put(ctx.rows, key, entry);
-    return LockEntry::Reply{entry.target, dir.row.directory->resolved};
+    return LockEntry::Reply{entry.target, dir.row.directory->resolved, dir.row.volume};
 }
 
 // Done also where there is no lock of this transaction.

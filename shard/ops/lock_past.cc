@@ -14,6 +14,7 @@ Result<Done> act<LockPast>(Context& ctx, TxnId txn, const LockPast& op) {
     const auto key = entries::pastKeyOf(op.dir, op.name, op.until);
     TRY(PastEntryRow row, entries::loadPast(ctx.rows, key));
     if (row.lock == txn) return Done{};
+    if (const auto dir = Inodes::get(ctx.rows, {op.dir})) TRY_OK(checkSameVolume(dir->volume, op.volume));
     if (row.lock != TxnId{}) PROBE("two transactions want one past name");
     if (row.lock != TxnId{}) return Code::Locked;
     if (!op.expected.none() && row.target != op.expected)

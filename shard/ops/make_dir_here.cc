@@ -20,9 +20,10 @@ Result<MakeDirHere::Reply> apply<MakeDirHere>(Context& ctx, const MakeDirHere& o
     TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kDirectory, S_IFDIR | (op.mode & 07777), op.uid, op.gid));
     row.directory.emplace();
     row.directory->parent = op.dir;
+    row.volume = dir.row.volume;
     row.directory->resolved = inherit(dir.row.directory->resolved, ctx.config.policy);
     // The holder of a lease could not check the quota.
-    if (row.directory->resolved.quota_root.none() && leases::grant(ctx, op.lease, op.lease == op.inode.value))
+    if (row.directory->resolved.quota_root.none() && leases::grant(ctx, op.lease, op.lease == op.inode.value, row.volume))
         row.lease = op.lease;
     inodes::add(ctx, op.inode, row);
     return MakeDirHere::Reply{inodes::attributesOf(op.inode, row), row.lease != 0};

@@ -3,7 +3,6 @@
 #include "shard/names/entries.h"
 #include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/space/quotas.h"
 
 namespace skua::shard {
 
@@ -16,7 +15,7 @@ Result<MakeNode::Reply> apply<MakeNode>(Context& ctx, const MakeNode& op) {
     TRY_OK(entries::add(ctx, op.dir, op.name, op.inode));
     TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kSpecial, type | (op.mode & 07777), op.uid, op.gid));
     row.device = op.device;
-    row.quota = quotas::rootOf(ctx.rows, op.dir);
+    inodes::placeIn(ctx.rows, op.dir, row);
     inodes::add(ctx, op.inode, row);
     return MakeNode::Reply{inodes::attributesOf(op.inode, row)};
 }

@@ -19,7 +19,7 @@ Result<Open::Reply> openContent(const Reading& r, InodeId id, const Inode& inode
     if (!reply.as_known) { TRY(reply.inline_bytes, small::bytesOf(r.rows, inode)); }
     if (!small::is(inode)) reply.more = contents::readSpans(r.rows, inode.content, 0, contents::kSpansInOpen, reply.spans);
     if (inode.generation != kFirstGeneration) reply.patches = readPatches(r.rows, inode.content, 0, 0, reply.spans, reply.more);
-    reply.read_key = readKeyOf(r.keys.readKeyKey(), inode.content);
+    reply.read_key = readKeyOf(r.keys.readKeyKey(), inode.content, r.volume());
     return reply;
 }
 

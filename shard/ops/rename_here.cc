@@ -22,6 +22,7 @@ Result<RenameHere::Reply> apply<RenameHere>(Context& ctx, const RenameHere& op) 
         return Error(Code::NotFound, "name " + op.from_name.substr(0, 120));
     TRY_OK(entries::checkUnlocked(source));
     TRY_OK(entries::checkUnlocked(Entries::get(ctx.rows, entries::keyOf(op.to_dir, op.to_name))));
+    TRY_OK(checkSameVolume(from.row.volume, to.row.volume));
     TRY_OK(checkSameQuota(quotas::rootOf(from.row), quotas::rootOf(to.row)));
     const InodeId moved = source->target;
     if (moved.isDirectory() && !same_dir) return Error(Code::NotSupported, "a directory changes its parent; ask the coordinator");

@@ -10,6 +10,7 @@ Result<RestoreContent::Reply> apply(Context& ctx, const RestoreContent& op) {
     TRY(Inode inode, inodes::load(ctx.config, ctx.rows, op.inode));
     if (inode.directory) return Error(Code::IsDirectory, show(op.inode));
     TRY_OK(contents::restore(ctx, op.inode, op.until, inode));
+    inodes::dropPrivileges(ctx, inode);
     inode.ctime = ctx.now.wall;
     inodes::store(ctx, op.inode, inode);
     return RestoreContent::Reply{inodes::attributesOf(op.inode, inode)};

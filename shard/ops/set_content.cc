@@ -23,6 +23,7 @@ Result<SetContent::Reply> apply(Context& ctx, const SetContent& op) {
     TRY_OK(contents::make(ctx, op.reservation, op.content, inode));
     inode.mtime = op.mtime.value_or(ctx.now.wall);
     inodes::setSome(inode, op);
+    inodes::dropPrivileges(ctx, inode);
     inode.ctime = changeTime(op.ctime, inode.ctime, ctx.now.wall);
     inodes::store(ctx, op.inode, inode);
     return SetContent::Reply{inodes::attributesOf(op.inode, inode)};

@@ -17,7 +17,7 @@ Result<Done> act<SetParent>(Context& ctx, TxnId, const SetParent& op) {
         // Its name is no secret since AddEntry: RenameHere gives it another one without the coordinator, and under that
         // a later transaction may have moved it. Its parent is then that one's affair, and so is its policy.
         const bool moved = row.directory->parent != op.created_in;
-        const bool as_made = row.directory->resolved == inherit(row.directory->own, ctx.config.policy);
+        const bool as_made = row.directory->resolved == inherit(row.directory->own, inherit(op.created_below, ctx.config.policy));
         if (moved || !as_made) return Done{};
     }
     row.directory->parent = op.parent;

@@ -14,7 +14,7 @@ Result<Spans::Reply> read(const Reading& r, const Spans& op) {
     // what it sent and does not hold any more.
     if (op.limit == 0) {
         Spans::Reply key;
-        key.read_key = readKeyOf(r.keys.readKeyKey(), op.content);
+        key.read_key = readKeyOf(r.keys.readKeyKey(), op.content, r.volume());
         return key;
     }
     const bool any = r.server && op.generation == Generation{};
@@ -27,7 +27,7 @@ Result<Spans::Reply> read(const Reading& r, const Spans& op) {
     if (reply.spans.empty() && op.from == 0 && !Edited::has(r.rows, {op.content}))
         return Error(Code::Stale, "this content has no spans, or not any more: open the file again");
     if (!any) reply.patches = readPatches(r.rows, op.content, op.from, op.limit, reply.spans, reply.more);
-    reply.read_key = readKeyOf(r.keys.readKeyKey(), op.content);
+    reply.read_key = readKeyOf(r.keys.readKeyKey(), op.content, r.volume());
     return reply;
 }
 

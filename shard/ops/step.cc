@@ -1,6 +1,7 @@
 // A step's answer is remembered by (txn, step), a refusal too: a delayed packet must not lock a name for a
 // transaction that has been rolled back meanwhile. Below the watermark everything is refused.
 #include "core/base/probe.h"
+#include "shard/access/guard.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {
@@ -47,7 +48,9 @@ Result<std::string> applyStep(Context& ctx, const Step& op) {
     // On its own, so that a refused step changes nothing while its answer stays.
     store::Transaction writes(static_cast<const store::Reader&>(ctx.rows));
     Context inner{writes, ctx.now, ctx.client, ctx.request, ctx.server, ctx.own, ctx.config, ctx.keys, ctx.late, {}, {}};
-    auto reply = std::visit([&](const auto& action) { return run(inner, op.txn, action); }, op.action);
+    const auto act = [&](const auto& action) { return run(inner, op.txn, action); };
+    const Result<> allowed = guard(ctx.rows, op);
+    Result<std::string> reply = allowed ? std::visit(act, op.action) : allowed.error();
     if (!reply) {
         StepAnswers::put(ctx.rows, key, {reply.error(), {}});
         return reply;

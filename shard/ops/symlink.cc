@@ -3,7 +3,6 @@
 #include "shard/names/entries.h"
 #include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/space/quotas.h"
 
 namespace skua::shard {
 
@@ -17,7 +16,7 @@ Result<Symlink::Reply> apply<Symlink>(Context& ctx, const Symlink& op) {
     TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kSpecial, S_IFLNK | 0777, op.uid, op.gid));
     row.target = op.target;
     row.size = op.target.size();
-    row.quota = quotas::rootOf(ctx.rows, op.dir);
+    inodes::placeIn(ctx.rows, op.dir, row);
     inodes::add(ctx, op.inode, row);
     return Symlink::Reply{inodes::attributesOf(op.inode, row)};
 }

@@ -15,6 +15,9 @@ Error notLeasable(InodeId dir, const char* why) { return Error(Code::Conflict, s
 Result<Inode> leasable(const Reading& r, const TakeLease& op) {
     TRY(Inode row, inodes::loadOpenDirectory(r.config, r.rows, op.dir));
     if (op.dir == kRoot) return notLeasable(op.dir, "it is the root");
+    if (op.dir == row.volume) return notLeasable(op.dir, "it is the top of a volume");
+    if (const auto session = LeaseSessions::get(r.rows, {op.session}); session && session->volume != row.volume)
+        return notLeasable(op.dir, "this session has leases in another volume");
     // The holder could not check a quota, and takes everything that it has leased to have no extended attributes.
     if (!row.directory->resolved.quota_root.none()) return notLeasable(op.dir, "it is under a quota");
     if (!row.xattrs.empty()) return notLeasable(op.dir, "it has extended attributes");
@@ -44,7 +47,7 @@ Result<TakeLease::Reply> apply<TakeLease>(Context& ctx, const TakeLease& op) {
             return Error(Code::Invalid, "the token of a new session is no directory id that a shard gives");
         TRY_OK(reservations::useInode(ctx, op.reservation, token));
     }
-    if (!leases::grant(ctx, op.session, begins)) return Error(Code::LockLost, "the leases of this client have ended");
+    if (!leases::grant(ctx, op.session, begins, row.volume)) return Error(Code::LockLost, "the leases of this client have ended");
     row.lease = op.session;
     inodes::store(ctx, op.dir, row);
     return TakeLease::Reply{inodes::attributesOf(op.dir, row), ctx.now.wall};

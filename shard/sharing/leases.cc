@@ -1,6 +1,7 @@
 #include "shard/sharing/leases.h"
 
 #include "core/data/names.h"
+#include "shard/access/guard.h"
 #include "shard/names/entries.h"
 #include "shard/names/expiry.h"
 
@@ -28,12 +29,12 @@ std::optional<Held> on(const Reading& r, InodeId dir) {
     return Held{dir, row->lease, *session};
 }
 
-bool grant(Context& ctx, u64 token, bool begins) {
+bool grant(Context& ctx, u64 token, bool begins, InodeId volume) {
     if (token == 0) return false;
     const Age until{ctx.now.age.value + kSessionLives};
     std::optional<LeaseSessionRow> session = LeaseSessions::get(ctx.rows, {token});
-    if (begins) session = {ctx.client, until, 0, fileRemoval(ctx, token, until)};
-    if (!session || session->client != ctx.client) return false;
+    if (begins) session = {ctx.client, until, 0, fileRemoval(ctx, token, until), volume};
+    if (!session || session->client != ctx.client || session->volume != volume) return false;
     session->until = until;
     LeaseSessions::put(ctx.rows, {token}, *session);
     return true;
@@ -41,6 +42,8 @@ bool grant(Context& ctx, u64 token, bool begins) {
 
 std::optional<Held> inTheWay(const Reading& r, const Request& request) {
     std::optional<Held> found;
+    // The step will be refused, and must not disturb another volume before.
+    if (const auto* step = std::get_if<Step>(&request); step && !guard(r.rows, *step)) return found;
     const auto look = [&](InodeId inode) {
         if (found) return;
         if (auto held = on(r, inode); held && held->session.client != r.client) found = held;

@@ -18,8 +18,8 @@ namespace skua::shard::leases {
 inline constexpr u64 kSessionLives = 30 * kSecond; // of age, after the last batch or grant
 inline constexpr u64 kExpiredStays = kHour;        // if no other client needs its directories
 
-// Begins or extends a session of the request's client. True: the caller may lease a directory to it.
-bool grant(Context&, u64 token, bool begins);
+// Begins or extends a session of the request's client. True: the caller may lease a directory of that volume to it.
+bool grant(Context&, u64 token, bool begins, InodeId volume);
 
 struct Held {
     InodeId dir;

@@ -96,6 +96,7 @@ Result<GetLock::Reply> holder(const Reading& r, const GetLock& op) {
     GetLock::Reply reply;
     if (const FileLock* holder = findConflict(there, wanted)) reply.holder = *holder;
     if (reply.holder && isLease(*reply.holder, r.now)) return leased(Code::Busy);
+    if (reply.holder && r.limits) reply.holder->client = {};
     return reply;
 }
 

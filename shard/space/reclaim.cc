@@ -46,6 +46,11 @@ std::optional<u64> freedBy(const store::Reader& rows, const ExpiryKey& key, Age 
     return file->nlink > 0 || small::is(*file) ? 0 : file->stored;
 }
 
+InodeId volumeOf(const store::Reader& rows, const ExpiryKey& past) {
+    const auto inode = Inodes::get(rows, {InodeId{past.id}}); // the file, or the directory of the name
+    return inode ? inode->volume : InodeId{};
+}
+
 // The next rows that free space, up to that time. Moves the cursor; none: there are no more.
 std::vector<ExpiryKey> nextKeys(const store::Reader& rows, std::optional<ExpiryKey>& cursor, u64 until) {
     const ExpiryKey from = std::exchange(cursor, std::nullopt).value_or(ExpiryKey{});
@@ -85,11 +90,21 @@ void Reclaim::beginRound(const store::Reader& rows, const Disks& disks, u16 shar
     nextRound_ = {now.value + kBetweenRounds};
     reports_ = disks.reports();
     const u64 of_all = disks.capacity() / 20, last = std::exchange(taken_, 0);
-    bytesLeft_ = std::max(of_all / shards + 1, disks.exhausted() ? std::min(2 * last, of_all) : 0);
+    tookBefore_ = last > 0;
+    chosen_.reset();
+    bytesLeft_ = granted_ = std::max(of_all / shards + 1, disks.exhausted() ? std::min(2 * last, of_all) : 0);
     if (disks.pressure() != Pressure::kFull) fullSince_.reset();
     else if (!fullSince_) fullSince_ = now;
     countsOnEnded_ = !fullSince_ || now.value < fullSince_->value + kEndedFreedWithin;
     if (countsOnEnded_) bytesLeft_ -= std::min(bytesLeft_, ReplacedTotal::get(rows, {}).value_or(ReplacedTotalRow{}).bytes);
+}
+
+// A shard that has more than its part of the chosen volumes frees more, too.
+void Reclaim::chooseVolumes(const Disks& disks, const VolumeRanks& ranks, Age now) {
+    if (!fullSince_) widened_ = 0;
+    else if (!countsOnEnded_ && !ranks.anyTook()) widened_++;
+    chosen_ = ranks.choose(disks.capacity() / 20, widened_, now);
+    bytesLeft_ += chosen_->share - std::min(chosen_->share, granted_);
 }
 
 void Reclaim::takeEnded(const store::Reader& rows, Age now, FreeSooner& out) {
@@ -107,6 +122,7 @@ void Reclaim::takeRetained(const store::Reader& rows, Age old_enough_at, FreeSoo
             nextRetained_ = key;
             break;
         }
+        if (!chosen_->volumes.empty() && !chosen_->volumes.contains(volumeOf(rows, key))) continue;
         const std::optional<u64> freed = freedBy(rows, key, old_enough_at);
         if (freed ? *freed == 0 : !takeForeign_) continue;
         tookOwn_ = tookOwn_ || freed;
@@ -121,7 +137,8 @@ void Reclaim::takeRetained(const store::Reader& rows, Age old_enough_at, FreeSoo
     bytesLeft_ = 0;
 }
 
-std::optional<FreeSooner> Reclaim::look(const store::Reader& rows, const Disks& disks, u16 shards, Age now) {
+std::optional<FreeSooner> Reclaim::look(const store::Reader& rows, const Disks& disks, const VolumeRanks& ranks, u16 shards,
+                                        Age now) {
     if (disks.pressure() != Pressure::kNone) until_ = {now.value + kAfterPressure};
     // After a restore no block is erased, so giving up past versions would free nothing.
     if (now >= until_ || now < nextLook_ || raft::Restored::has(rows, {})) return std::nullopt;
@@ -132,8 +149,12 @@ std::optional<FreeSooner> Reclaim::look(const store::Reader& rows, const Disks& 
         nextRetained_.reset();
         bytesLeft_ = 0;
     }
-    if (nextEnded_) takeEnded(rows, now, sooner);
-    else if (bytesLeft_ > 0) takeRetained(rows, Age{now.value + (disks.pressure() == Pressure::kFull ? kSooner : 0)}, sooner);
+    if (nextEnded_) {
+        takeEnded(rows, now, sooner);
+    } else if (bytesLeft_ > 0 && ranks.settled(now)) {
+        if (!chosen_) chooseVolumes(disks, ranks, now);
+        takeRetained(rows, Age{now.value + (disks.pressure() == Pressure::kFull ? kSooner : 0)}, sooner);
+    }
     if (sooner.keys.empty() || rows.failed()) return std::nullopt;
     return sooner;
 }

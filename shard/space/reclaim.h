@@ -8,20 +8,24 @@
 // Retention ends only as far as the rest does not free a twentieth of the capacity; then the disks must report again.
 // Each shard frees its share of that. It doubles the amount while writers take all of it, and after 90 seconds of full disks it
 // no longer counts on the rest, which a database renews as fast as it is freed.
+// Only the volumes with the most past versions lose them. Their number doubles while full disks get nothing from them.
 // Files that a mount holds open stay. The leader chooses; the log entry names the rows, so replicas need no map.
 #pragma once
 
 #include "shard/context.h"
+#include "shard/space/volume_ranks.h"
 
 namespace skua::shard {
 
 class Reclaim {
 public:
     // Looks at a bounded number of rows, and returns what to propose.
-    std::optional<FreeSooner> look(const store::Reader&, const Disks&, u16 shards, Age now);
+    std::optional<FreeSooner> look(const store::Reader&, const Disks&, const VolumeRanks&, u16 shards, Age now);
+    bool took() const { return taken_ > 0 || tookBefore_; } // from retention, in this round or the last
 
 private:
     void beginRound(const store::Reader&, const Disks&, u16 shards, Age now);
+    void chooseVolumes(const Disks&, const VolumeRanks&, Age now);
     void takeEnded(const store::Reader&, Age now, FreeSooner& out);
     void takeRetained(const store::Reader&, Age old_enough_at, FreeSooner& out);
 
@@ -30,6 +34,10 @@ private:
     u64 reports_ = 0, bytesLeft_ = 0; // bytesLeft_: that this round may still take from retention
     u64 taken_ = 0;                   // from retention, in this round
     std::optional<Age> fullSince_;
+    std::optional<VolumeRanks::Choice> chosen_; // for this round
+    u32 widened_ = 0;
+    u64 granted_ = 0; // bytesLeft_ at the start of this round
+    bool tookBefore_ = false;
     bool countsOnEnded_ = true;
     bool tookOwn_ = false, takeForeign_ = false; // files whose inodes are in other shards go last, as their size is unknown
 };

@@ -5,6 +5,8 @@
 
 namespace skua::shard::totals {
 
-void add(Context&, const TotalsRow& difference);
+void add(Context&, const TotalsRow& difference, InodeId volume = {});
+// Of one volume's totals, for `skua admin fsck`. The digest of a sum is the sum of the digests.
+u64 digestOf(InodeId volume, const TotalsRow&);
 
 } // namespace skua::shard::totals

@@ -7,11 +7,11 @@ from harness import BUILD, ROOT, main, promise, run, slow, wait_for
 from machines import Machines
 
 
-def commands(words):
+def commands(words, page="docs/deploy.md"):
     """Those that stand below the sentence with these words."""
-    with open(f"{ROOT}/docs/deploy.md") as f:
+    with open(f"{ROOT}/{page}") as f:
         below = re.sub(r"\n(?=[^\n ])", " ", f.read()).split(words)
-    assert len(below) == 2, f"docs/deploy.md has {words!r} {len(below) - 1} times"
+    assert len(below) == 2, f"{page} has {words!r} {len(below) - 1} times"
     lines = re.search(r"(?:\n    .*)+", below[1])[0].splitlines()
     return [line.strip() for line in lines if line.strip()]
 
@@ -50,10 +50,16 @@ def the_manuals_commands_make_a_cluster_of_three_machines():
         first.sh(*commands("The cluster begins to work when"))
         assert all_copies(before) == {3}, before["groups"]
         assert len(before["disks"]) == 6
+        assert before["secure"]
         assert sorted(addresses(before).values()) == [f"10.0.0.{m}:471{port}" for m in (1, 2, 3) for port in (1, 2, 3, 4)], before
         for command in commands("Copy files without a mount:") + commands("Mount the cluster now"):
             first.sh(command)
         first.sh("head -c 20000000 /dev/urandom > /tmp/large && cp /tmp/large /mnt/skua/large && cmp /tmp/large /mnt/skua/large")
+
+        for command in commands("Make a volume and a key for each group:", "docs/security.md"):
+            first.sh(command)
+        first.sh("echo ours | skua put --config physics-1.conf /note && grep ours /mnt/skua/physics/note")
+        assert first.sh("skua ls --config biology-1.conf /").stdout == b""
 
         all[2].sh("kill -9 -1", check=False)    # every process but this one
         first.sh("dd if=/mnt/skua/large iflag=nocache count=0 status=none; cmp /tmp/large /mnt/skua/large && cp /tmp/large /mnt/skua/second")
@@ -88,10 +94,11 @@ def a_container_runs_its_servers_in_the_foreground():
     with Machines(1) as all:
         machine = all[0]
         os.rmdir(f"{machine.root}/run/systemd/system")
-        setup = "skua setup --address 10.0.0.1 --metadata 10.0.0.1 --foreground /data/disk0"
+        setup = "skua setup --address 10.0.0.1 --metadata 10.0.0.1 --clear --foreground /data/disk0"
         machine.sh(f"{setup} > /tmp/said 2>&1 & echo $! > /tmp/pid")
         alone = wait_for(lambda: (now := status(machine)).get("writable") and now, 30, "a cluster of one machine")
         assert alone["degraded"] and "only one copy" in alone["troubles"][0]["text"], alone
+        assert not alone["secure"]
         machine.sh("echo kept | skua put /file; pkill -9 skua-shard")
         wait_for(lambda: machine.sh("skua cat /file", check=False).stdout == b"kept\n", 20, "the shard server, started again,")
         machine.sh("kill $(cat /tmp/pid); while pgrep skua-; do sleep 0.05; done", timeout=20)

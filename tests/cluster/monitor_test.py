@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
 """What servers and mounts tell Prometheus and load balancers (core/net/monitor.h), checked with promtool; and the registry's web
 page (registry/page.h), in headless Chromium."""
-import glob, json, os, re, shutil, socket, subprocess, sys, tempfile, urllib.error, urllib.request
+import glob, json, os, re, shutil, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import ROOT, Cluster, Skip, can_mount, limit, main, promise, run, slow, wait_for
+from harness import ROOT, Cluster, Skip, can_mount, main, promise, run, slow, wait_for
+from watching import ask, free_port, text_with, watched
 
 MONITORING = os.path.join(ROOT, "tools/monitoring")
-RESERVED = []
 
 
 def promtool(*args, **how):
@@ -24,43 +24,6 @@ def promtool(*args, **how):
             os.rename(f"{place}.{os.getpid()}", place)
     done = subprocess.run([place, *args], capture_output=True, text=True, check=False, **how)
     assert done.returncode == 0, done.stdout + done.stderr
-
-
-def free_port():
-    """The port stays bound, so the kernel gives it to no other process. A server that names it can still listen there."""
-    s = socket.socket()
-    s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-    s.bind(("127.0.0.1", 0))
-    RESERVED.append(s)
-    return s.getsockname()[1]
-
-
-def watched(c, name):
-    """Starts the server again so that it can be watched; the address."""
-    address = f"127.0.0.1:{free_port()}"
-    c.kill(name)
-    with open(f"{c.dir}/run/{name}.cmd", "a", encoding="utf-8") as f:
-        f.write(f"--monitor\n{address}\n")
-    c.start(name)
-    return address
-
-
-def ask(address, path):
-    try:
-        with urllib.request.urlopen(f"http://{address}{path}", timeout=limit(5)) as answer:
-            return answer.status, answer.read().decode()
-    except urllib.error.HTTPError as e:
-        return e.code, e.read().decode()
-    except OSError:
-        return 0, ""
-
-
-def text_with(address, path, *parts):
-    """The first answer that has all these parts."""
-    def look():
-        text = ask(address, path)[1]
-        return all(part in text for part in parts) and text
-    return wait_for(look, 60, f"{path} with {parts}")
 
 
 @promise

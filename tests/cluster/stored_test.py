@@ -4,6 +4,7 @@ import os, re, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import main, promise, wait_for
+from keyed import client_of, keys_of, refusal
 from stored.manifest import manifest
 from stored.opened import STORED, open_stored
 
@@ -15,7 +16,14 @@ def read(path):
         return f.read().splitlines()
 
 
-def opens_completely(name):
+def has_its_keys(c):
+    assert {name: key["state"] for name, key in keys_of(c).items()} == {"kept": "active", "revoked": "revoked"}
+    kept, revoked = client_of(c, f"{c.dir}/kept.conf"), client_of(c, f"{c.dir}/revoked.conf")
+    assert kept.skua("cat", "/d/f").stdout == b"confined" * 20_000
+    assert "is revoked" in refusal(revoked, "ls", "/")
+
+
+def opens_completely(name, more=lambda c: None):
     with open_stored(name) as c:
         there, stored = manifest(c.mount()), read(f"{STORED}/{name}/manifest.txt")
         assert there == stored, "\n".join(sorted(set(there) ^ set(stored)))
@@ -23,7 +31,7 @@ def opens_completely(name):
         wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
         c.cluster("down")
         with open(f"{c.dir}/shard-0/FORMAT", encoding="utf-8") as f:
-            assert "format = 8" in f.read()
+            assert "format = 9" in f.read()
         c.up()
         assert manifest(c.mount()) == stored, "of the newest format"
         if time.time() < RETAINED_UNTIL:
@@ -38,6 +46,7 @@ def opens_completely(name):
         assert "no problems" in checked, checked
         c.skua("put", "/new", input=b"written by this release")
         assert c.skua("cat", "/new").stdout == b"written by this release"
+        more(c)
 
 
 @promise
@@ -73,6 +82,11 @@ def a_cluster_of_format_7_opens_completely():
 @promise
 def a_cluster_of_format_8_opens_completely():
     opens_completely("format-8")
+
+
+@promise
+def a_cluster_of_format_9_opens_completely():
+    opens_completely("format-9", has_its_keys)
 
 
 if __name__ == "__main__":

@@ -1,14 +1,13 @@
 #!/usr/bin/env python3
 """`tls = yes` in a key file: a running cluster changes to encrypted connections."""
 import os
-import socket
-import struct
 import sys
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from checked import under_load
 from groups import HOSTS, settled
-from harness import Cluster, limit, main, promise, slow
+from harness import Cluster, main, promise, slow
+from keyed import demands_tls
 
 DATA = bytes(range(256)) * 40_000
 DISKS = 6
@@ -17,14 +16,6 @@ DISKS = 6
 def add_line(c, name, line="tls = yes"):
     with open(f"{c.dir}/{name}", "a", encoding="utf-8") as f:
         f.write(line + "\n")
-
-
-def demands_tls(address):
-    """By the flags of the hello with which the server answers one of another cluster."""
-    host, port = address.rsplit(":", 1)
-    with socket.create_connection((host, int(port)), timeout=limit(5)) as s:
-        s.sendall(struct.pack("<4sI", b"SKUA", 2).ljust(128, b"\0"))
-        return bool(s.recv(128, socket.MSG_WAITALL)[18] & 2)
 
 
 @promise

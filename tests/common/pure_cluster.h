@@ -40,6 +40,7 @@ public:
         std::erase_if(calls_, [&](const Call& c) { return c.from == group; });
     }
     store::Reader& rows(GroupId group) { return *nodes_.at(group).kv; }
+    bool clientsMayAsk(GroupId group, std::string_view body) { return nodes_.at(group).machine->clientsMayAsk(body); }
     // Rows as no operation leaves them: change(store::Transaction&).
     template <class F>
     void damage(GroupId group, F&& change) {
@@ -50,16 +51,16 @@ public:
     }
 
     template <class R>
-    Result<typename R::Reply> ask(GroupId group, ClientId client, const R& request) {
-        raft::Answer answer = askBytes(group, client, net::encodeRequest(request), false, false);
+    Result<typename R::Reply> ask(GroupId group, ClientId client, const R& request, net::LimitsPtr limits = {}) {
+        raft::Answer answer = askBytes(group, client, net::encodeRequest(request), false, false, std::move(limits));
         if (answer.error.code != Code::Ok) return answer.error;
         typename R::Reply reply{};
         CHECK(wire::decode(answer.body, reply));
         return reply;
     }
     // With what the request started carried through to the end.
-    raft::Answer askBytes(GroupId group, ClientId client, std::string body, bool server, bool own) {
-        raft::Command c{client, RequestId{client.value ? ++requests_ : 0}, server, own, body};
+    raft::Answer askBytes(GroupId group, ClientId client, std::string body, bool server, bool own, net::LimitsPtr limits = {}) {
+        raft::Command c{client, RequestId{client.value ? ++requests_ : 0}, server, own, body, std::move(limits)};
         auto answer = handle(group, c);
         if (!answer) {
             settle();

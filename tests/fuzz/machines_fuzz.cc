@@ -23,7 +23,7 @@ template <class Request>
 void throwAt(raft::StateMachine& machine, const std::string& config, Random& rng, std::string_view bytes) {
     store::KvMemory kv;
     Nowhere leader;
-    raft::Time now{Wall{1'700'000'000 * kSecond}, Age{kHour}};
+    raft::Time now{Wall{1'700'000'000 * kSecond}, Age{kHour}, true, rng.oneIn(2) ? kLevel : kOldestLevel};
     {
         store::Transaction t(kv);
         machine.format(t, now, config);
@@ -39,7 +39,11 @@ void throwAt(raft::StateMachine& machine, const std::string& config, Random& rng
             if (rng.oneIn(4)) body[rng.below(body.size())] = bytes[k];
         now.wall.value += rng.below(kMinute);
         now.age.value += rng.below(kMinute);
-        const raft::Command c{ClientId{rng.below(3)}, RequestId{static_cast<u64>(i)}, rng.oneIn(2), rng.oneIn(2), body};
+        raft::Command c{ClientId{rng.below(3)}, RequestId{static_cast<u64>(i)}, rng.oneIn(2), rng.oneIn(2), body};
+        if (net::Limits limits; !c.server && rng.oneIn(2)) {
+            wire::randomise(rng, limits);
+            c.limits = std::make_shared<const net::Limits>(limits);
+        }
         switch (machine.classify(body)) {
             case raft::StateMachine::Class::kQuery: CHECK(machine.query(kv, now, c, true)); break;
             case raft::StateMachine::Class::kVolatile: (void)machine.tell(kv, now, c, leader); break;

@@ -40,7 +40,7 @@ struct Replies<std::variant<M...>> {
 extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t size) {
     if (size == 0) return 0;
     const std::string_view in(reinterpret_cast<const char*>(data) + 1, size - 1);
-    switch (data[0] % 20) {
+    switch (data[0] % 26) {
         case 0: message<shard::Request>(in); break;
         case 1: message<cdc::Request>(in); break;
         case 2: message<registry::Request>(in); break;
@@ -60,6 +60,12 @@ extern "C" int LLVMFuzzerTestOneInput(const unsigned char* data, std::size_t siz
         case 16: row<raft::Entry>(in); break;
         case 17: message<grown::Now>(in); break;
         case 18: row<grown::Row<grown::Leaf>>(in); break;
+        case 19: message<net::KeyList>(in); break;
+        case 20: message<net::AskAboutKeys>(in); break;
+        case 21: message<net::AskAboutKeys::Reply>(in); break;
+        case 22: row<registry::KnownCluster>(in); break;
+        case 23: row<registry::Meta>(in); break;
+        case 24: row<net::KeyRow>(in); break;
         default: message<shard::StepAction>(in); break;
     }
     return 0;

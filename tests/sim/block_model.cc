@@ -1,5 +1,6 @@
 #include "tests/sim/block_model.h"
 
+#include "blocks/access.h"
 #include "core/data/checksum.h"
 #include "core/data/receipt.h"
 #include "shard/messages.h"
@@ -116,11 +117,15 @@ Task<> BlockLife::bury() {
     co_return Ok{};
 }
 
-void BlockLife::receive(u32, bool, net::Message message, Answer answer) {
+void BlockLife::receive(u32 from, bool from_server, net::Message message, Answer answer) {
     if (dead_) return;
     blocks::Request request;
     if (message.kind != net::Kind::kBlocks || !wire::decode(message.body, request))
         return answer(Error(Code::Invalid, "not here"));
+    net::Peer peer;
+    peer.role = from_server ? net::Role::kServer : net::Role::kClient;
+    peer.limits = model_.cluster.limits[from];
+    if (const auto allowed = blocks::checkAccess(model_.cluster.keys, peer, request); !allowed) return answer(allowed.error());
     if (auto* w = std::get_if<blocks::WriteBlock>(&request)) {
         if (!message.payload.empty()) model_.cluster.block_bytes[w->sum] = message.payload;
         return write(*w, std::move(answer));

@@ -111,9 +111,11 @@ struct Cluster {
     Promises promises;
     std::vector<std::unique_ptr<Machine>> machines; // registry, coordinator, shards
     std::vector<std::unique_ptr<BlockModel>> services;
-    std::map<u64, Buffer> block_bytes; // by sum; only of blocks that were written with bytes (editors.h)
-    std::unique_ptr<Spans> spans;      // if disks are lost
-    u32 nodes = 0;                     // numbers given out
+    std::map<u64, Buffer> block_bytes;    // by sum; only of blocks that were written with bytes (editors.h)
+    std::unique_ptr<Spans> spans;         // if disks are lost
+    InodeId volume;                       // if it is set, new clients get a key that is confined to it
+    std::map<u32, net::LimitsPtr> limits; // of the clients' keys, by node
+    u32 nodes = 0;                        // numbers given out
 };
 
 } // namespace skua::sim

@@ -154,7 +154,7 @@ void Host::receive(u32 from, bool from_server, net::Message message, Answer answ
     const u64 token = ++lastToken_;
     if (message.kind == net::Kind::kGroup) {
         answers_.emplace(token, std::move(answer));
-        server_->arrive(token, {from + 1, from_server}, message.body, effects_);
+        server_->arrive(token, {from + 1, from_server, kLevel, machine_.cluster.limits[from]}, message.body, effects_);
     } else if (message.kind == net::Kind::kHost && from_server) {
         answers_.emplace(token, std::move(answer));
         server_->hostRequest(now(), token, message.body, effects_);

@@ -41,10 +41,10 @@ Task<> Lockers::makeFiles(ClientLife& life) {
     making_ = true;
     auto& metadata = life.client.metadata;
     while (files_.size() < kFiles && !life.dead) {
-        auto id = co_await metadata.reservations().take(kRoot.shard());
+        auto id = co_await metadata.reservations().take(metadata.root().shard());
         if (!id) continue;
         shard::CommitFile commit;
-        commit.dir = kRoot;
+        commit.dir = metadata.root();
         commit.name = fmt::format("locked-{}-{}", files_.size(), id->counter);
         commit.reservation = id->reservation();
         commit.inode = id->inode(InodeType::kFile);

@@ -15,6 +15,7 @@ SEEDS, FROM = int(os.environ.get("SEEDS", "500")), int(os.environ.get("FROM", "1
 GROUP, VOTE, LEAD, HEAD = "raft/consensus/group.cc", "raft/consensus/group_vote.cc", "raft/consensus/group_lead.cc", "raft/consensus/group.h"
 BLOCKS, REPAIRS = "shard/content/contents_blocks.cc", "shard/repair/repairs.cc"
 SESSION, BATCH = "client/meta/lease_session.cc", "shard/ops/commit_batch.cc"
+GUARD, INTRUDER = "shard/access/guard.cc", "intruder_test:Seeds/Intruder.*"
 MUTATIONS = [
     ("vote twice in a term", [(VOTE, "(vote_.store == 0 || vote_ == m.from) &&", "")], None),
     ("forget the vote", [(GROUP, "if (vote.term == term_) vote_ = vote.vote;", "")], None),
@@ -57,11 +58,20 @@ MUTATIONS = [
                                                  "shard::CommitBatch batch = nextBatch(); if (early) batch.decisions.resize(1);")], None),
     ("a batch is applied twice", [(BATCH, "if (op.number == session->batches) return Done{}; if (op.number != session->batches + 1)", "if (false)")], None),
     ("a watch misses a change of the leader", [("shard/sharing/watchers.cc", "if (watcher.cursor == 0) makeGap(watcher);", "if (watcher.cursor == 0) watcher.cursor = op.cursor; if (watcher.cursor == 0) makeGap(watcher);")], None),
+    ("Spans with limit 0 is unchecked", [(GUARD, "op.limit == 0 && isReserved(op.content, op.range)", "op.limit == 0 || isReserved(op.content, op.range)")], INTRUDER),
+    ("a refused read starts a watch", [("shard/state.cc", "if (auto allowed = guard(reading, request); !allowed) return",
+                                        "if (leading_) std::visit([&](const auto& op) { eachInodeOf(op, [&](InodeId id) { leading_->watchers.looked(command.client, id); }); }, request);"
+                                        "if (auto allowed = guard(reading, request); !allowed) return")], INTRUDER),
+    ("a batch edits a foreign inode", [(GUARD, "TRY_OK(check(decision.action));", "(void)decision;")], INTRUDER),
+    ("UndeleteDir crosses volumes", [("shard/ops/lock_past.cc", "TRY_OK(checkSameVolume(dir->volume, op.volume));", "(void)dir;")], "volumes_test:Volumes.ARemovedDirectoryComesBackOnlyInItsOwnVolume"),
+    ("client id 0 is not replaced", [("raft/host/server.cc", "if (from.limits) request", "if (from.limits && request.client.value != 0) request")], "rights_test:Rights.AKeyWithLimitsCannotChooseItsClientId"),
+    ("a write key works in another shard", [("core/data/receipt.cc", "'w', shard,", "'w', ShardId{static_cast<u16>(shard.value & 0)},")], "intruder_test:BlockAccess.*"),
 ]
 LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
+VOLUMES = {name for name, _, _ in MUTATIONS[-6:]}      # unit tests are made for these, so the simulator is not tried
 EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long",
-         "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES
+         "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES | VOLUMES
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
 # Only what has changed is compiled for each bug.
@@ -127,8 +137,10 @@ def main():
             texts[path] = broken(path, before, old, new)
         for path, text in texts.items():
             open(os.path.join(COPY, path), "w").write(text)
-        build("build/o/tests/skua-sim")
-        found = simulate()
+        found = None
+        if name not in VOLUMES:
+            build("build/o/tests/skua-sim")
+            found = simulate()
         if not found and unit:
             build("build/o/tests/unit/" + unit.split(":")[0])
             code, output = sh(["build/o/tests/unit/" + unit.split(":")[0], "--gtest_filter=" + unit.split(":")[1]], 300)

@@ -4,6 +4,7 @@
 #include "core/data/geometry.h"
 #include "tests/sim/disk_faults.h"
 #include "tests/sim/editors.h"
+#include "tests/sim/intruder.h"
 #include "tests/sim/lockers.h"
 #include "tests/sim/stranding.h"
 #include "tests/sim/tenants.h"
@@ -38,6 +39,7 @@ public:
         if (lockers_) lockers_->end();
         if (tenants_) tenants_->end();
         if (editors_) editors_->end();
+        if (intruder_) intruder_->end();
         for (auto& m : cluster_.machines) m->crash();
         for (auto& s : cluster_.services) s->crash();
         // Their tasks end by their limits.
@@ -156,6 +158,7 @@ private:
             tenants_->begin();
         }
         if (options_.seed % 4 == 0 && !options_.rush) editors_ = std::make_unique<Editors>(cluster_);
+        if (!otherVolume_.none()) intruder_ = std::make_unique<Intruder>(cluster_, otherVolume_, arenas_);
         if (options_.seed % 8 == 7 && chaos_.crashes && cluster_.replicas == 3 && !options_.rush) {
             strander_ = std::make_shared<ClientLife>(cluster_, ++cluster_.nodes, net::CallerLimits(), 0);
             strander_->self = strander_;
@@ -234,12 +237,26 @@ private:
             world_.fail("the first directories could not be made within a minute");
         life->die();
     }
+    Task<InodeId> makeVolume(ClientLife& life, int number) {
+        const cdc::MakeVolume request{{kRoot, fmt::format("volume-{}", number)}, {}};
+        for (;;) {
+            const auto made = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, request);
+            if (made) co_return made->made.inode;
+            if (made.code() != Code::NotSupported) world_.fail("no volume: " + made.error().message());
+            co_await sleepFor(life.clock, 100 * kMillisecond); // the coordinator has not reached its level yet
+        }
+    }
     Task<> makeRoots(ClientLife& life, bool& made) {
         auto started = co_await life.client.start(kMinute);
         if (!started) world_.fail("no map: " + started.error().message());
+        InodeId top = kRoot;
+        if ((options_.seed % 8 == 3 || options_.seed % 8 == 6) && !options_.rush && !cluster_.mixed) {
+            otherVolume_ = co_await makeVolume(life, 0);
+            top = cluster_.volume = co_await makeVolume(life, 1);
+        }
         for (u32 i = 0; i <= workers(); i++) {
             const std::string name = i == 0 ? "shared" : "own-" + std::to_string(i);
-            auto root = co_await life.client.metadata.mkdir(kRoot, name, 0755, client::Owner());
+            auto root = co_await life.client.metadata.mkdir(top, name, 0755, client::Owner());
             if (!root) world_.fail("mkdir " + name + ": " + root.error().message());
             std::vector<std::string> names{"a", "b", "c"};
             if (i != 0) names = {"d", "e", "f", "g", "h"};
@@ -380,6 +397,7 @@ private:
         if (lockers_) lockers_->end();
         if (tenants_) tenants_->end();
         if (editors_) editors_->end();
+        if (intruder_) intruder_->end();
         cluster_.network.heal();
         for (auto& m : cluster_.machines) m->kv.unspoil();
         cluster_.upgradeAll();
@@ -410,6 +428,8 @@ private:
     std::unique_ptr<Lockers> lockers_;
     std::unique_ptr<Tenants> tenants_;
     std::unique_ptr<Editors> editors_;
+    std::unique_ptr<Intruder> intruder_;
+    InodeId otherVolume_; // the intruder's
 };
 
 } // namespace
@@ -492,6 +512,7 @@ const std::vector<std::string>& mustHappen() {
                                               "fault crash of a client that has a lock",
                                               "a lock goes to another client after its session has ended",
                                               "a client hears that its lock has ended",
+                                              "an intruder tries a request",
                                               "garbage erased",
                                               "sweep: keep",
                                               "sweep: referenced",

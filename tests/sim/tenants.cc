@@ -72,7 +72,7 @@ Task<> Tenants::work(std::shared_ptr<ClientLife> life, Tenant& me) {
             co_await doze(*life, kMinute);
         } else if (home_.none()) {
             const std::string name = fmt::format("tenants-{}", ++names_);
-            const auto made = co_await life->client.metadata.mkdir(kRoot, name, 0755, kTenantOwner);
+            const auto made = co_await life->client.metadata.mkdir(life->client.metadata.root(), name, 0755, kTenantOwner);
             if (made && home_.none()) home_ = made->inode;
         } else if (random_.oneIn(10)) {
             co_await moveCrosswise(*life);

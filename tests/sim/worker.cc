@@ -44,7 +44,14 @@ ClientLife::ClientLife(Cluster& cluster, u32 node, net::CallerLimits limits, i64
     : world(cluster.world),
       clock(world, rate_ppm, kHour, 0),
       transport(cluster.network, clock, node, cluster_key),
-      client(clock, transport, optionsOf(cluster, limits)) {}
+      client(clock, transport, optionsOf(cluster, limits)) {
+    net::LimitsPtr& own = cluster.limits[node];
+    constexpr u8 kRights = net::kAllRights - static_cast<u8>(net::Right::kQuota);
+    if (!own && !cluster_key && !cluster.volume.none())
+        own =
+            std::make_shared<const net::Limits>(net::Limits{fmt::format("key-{}", node), cluster.volume, kRights, std::nullopt});
+    client.metadata.setLimits(own);
+}
 
 ClientLife::~ClientLife() { CHECK(tasks.running() == 0); }
 

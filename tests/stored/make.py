@@ -33,6 +33,14 @@ with open_stored(f"format-{LEVEL - 1}") as c:
         fcntl.flock(f, fcntl.LOCK_EX)
     run("sh", "-ec", "mkdir -p removed/d; echo x > removed/d/f; sync removed/d/f; rm -r removed", cwd=folder)
     c.unmount()
+    c.skua("volume", "create", f"/level-{LEVEL}/volume", "--quota", "10M")
+    if LEVEL == 9:
+        for name in ("revoked", "kept"):
+            c.skua("admin", "key", "add", name, "--volume", "/level-9/volume", "--squash", "1001:1001", "-o", f"{c.dir}/{name}.conf")
+        c.skua("admin", "key", "revoke", "revoked")
+        c.skua("mkdir", "--config", f"{c.dir}/kept.conf", "/d")
+        for text in (b"replaced", b"confined"):
+            c.skua("put", "--config", f"{c.dir}/kept.conf", "/d/f", input=text * 20_000)
     c.skua("admin", "backup", f"{c.scratch}/backup")
     os.makedirs(TO, exist_ok=True)
     with open(f"{TO}/manifest.txt", "w", encoding="utf-8") as f:

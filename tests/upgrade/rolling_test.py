@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """A running cluster of three replicas is upgraded from the previous release to this tree, server by server, and back, while clients of
 both releases work: 12 by `skua`, and one through a mount of each. What they write is read back by the other release.
+In the end the cluster is made secure.
 
     make test-long SUITES=upgrade               SEED=n for another order; the previous release is built once (releases.py)
 """
@@ -9,10 +10,12 @@ import os, random, signal, sys, time
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from checked import Worker, under_load
 from harness import BUILD, Cluster, Skip, main, promise, require_mount, wait_for
+from keyed import demands_tls, read, refusal, with_key
 from releases import FIRST, PREVIOUS, programs
 
 SEED = int(os.environ.get("SEED", "1"))
 DISKS = 8
+DATA = bytes(range(256)) * 4000
 METADATA = [f"{kind}-{i}" for kind in ("registry", "cdc", "shard") for i in range(3)]
 SERVERS = METADATA + [f"blocks-{i}" for i in range(DISKS)]
 BY_SKUA = 12
@@ -149,6 +152,30 @@ def raise_level(c):
     c.wait_for_level()
 
 
+def secure(r, old, new):
+    """Clients of the earlier release work beside volumes and named keys, until the cluster is secure."""
+    c = r.c.by(new)
+    with r.load():
+        c.skua("volume", "create", "/lab")
+        lab = with_key(c, "lab-1", "--volume", "/lab")
+        c.by(old).skua("mkdir", "/lab/d")
+        c.by(old).skua("put", "/lab/d/f", input=DATA)
+        assert lab.skua("cat", "/d/f").stdout == DATA
+        lab.skua("put", "/g", input=DATA)
+        assert read(f"{r.mounts[old]}/lab/g") == DATA
+    c.by(old).skua("umount", r.mounts[old])
+    workers = [ByMount(r.mounts[new], c, n, known) if n >= BY_SKUA else Worker(c, n, known) for n, known in enumerate(r.known)]
+    for worker in workers:
+        worker.pause = PAUSE
+    with under_load(c, SEED, workers=workers):
+        c.skua("admin", "secure")
+        r.restart("shard-0", new, kill=True)
+    now = c.status()
+    assert now["secure"] and all(demands_tls(server["address"]) for server in now["servers"] if server["role"] != "mount")
+    assert lab.skua("cat", "/g").stdout == DATA
+    refusal(c.by(old), "ls", "/")
+
+
 def upgrade_and_back(release):
     old, new = programs(release), BUILD
     with Cluster(disks=DISKS, shards=2, replicas=3, build=old) as c:
@@ -170,6 +197,7 @@ def upgrade_and_back(release):
                 r.restart(name, new, kill=True)
                 r.healthy()
         r.no_long_pause("raising the level")
+        secure(r, old, new)
 
 
 @promise

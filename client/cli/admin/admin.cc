@@ -135,12 +135,15 @@ void addAdmin(Commands& all) {
         return servers(process, *json);
     }).flag("--json", *json, "Print JSON");
     addAdminBackup(all);
+    addAdminClusterKey(all);
     addAdminDisks(all);
+    addAdminKey(all);
     addAdminLeaders(all);
     addAdminRebuild(all);
     addAdminRecover(all);
     addAdminRestore(all);
     addAdminScrub(all);
+    addAdminSecure(all);
     addAdminShards(all);
     addAdminUpgrade(all);
 }

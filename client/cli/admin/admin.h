@@ -11,6 +11,8 @@ namespace skua::cli {
 using KeyedWork = std::function<Task<Result<>>(Client&, net::Pool&)>;
 int withClusterKey(client::Process& process, const KeyedWork& work);
 int withClusterKey(const Settings& settings, const KeyedWork& work);
+// The same with the whole process. It needs no client's key, which may be revoked or lost.
+int asAdministrator(const Settings& settings, const std::function<Task<Result<>>(client::Process&)>& work);
 // Adds a command that does nothing but that.
 Flags& addKeyed(Commands& all, const std::string& name, const std::string& help, const std::string& example, KeyedWork work);
 
@@ -21,12 +23,16 @@ inline int exitCode(const Result<int>& done) { return done ? *done : fail(done.e
 int removeDisks(client::Process& process, const std::string& text);
 
 void addAdminBackup(Commands& all);
+void addAdminClusterKey(Commands& all);
 void addAdminDisks(Commands& all);
+void addAdminKey(Commands& all);
+void addAdminKeyList(Commands& all);
 void addAdminLeaders(Commands& all);
 void addAdminRebuild(Commands& all);
 void addAdminRecover(Commands& all);
 void addAdminRestore(Commands& all);
 void addAdminScrub(Commands& all);
+void addAdminSecure(Commands& all);
 void addAdminShards(Commands& all);
 void addAdminUpgrade(Commands& all);
 

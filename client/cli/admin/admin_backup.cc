@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include "client/admin/backup.h"
+#include "client/admin/keys.h"
 #include "client/cli/admin/admin.h"
 #include "client/cli/interrupt.h"
 
@@ -55,6 +56,8 @@ Task<Result<>> restore(Client& client, std::string path, admin::Backup backup, b
     }
     print(fmt::format("restored the metadata of {} from {}; what was changed since then is lost\n", humanTime(backup.head.taken),
                       path));
+    const auto keys = co_await admin::listKeys(client);
+    if (keys) print(admin::noteOnSuspension(*keys));
     print(
         "next: start the block servers if they do not run, and look at your files and at `skua admin fsck`\n"
         "then: skua admin restore --confirm      # until then no block is erased, so no space becomes free\n");

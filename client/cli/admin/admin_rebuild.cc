@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 #include <unistd.h>
 #include <filesystem>
+#include "client/admin/keys.h"
 #include "client/admin/rebuild.h"
 #include "client/cli/admin/admin.h"
 #include "client/cli/cluster/local_cluster.h"
@@ -25,6 +26,7 @@ void report(const admin::KeptMap& kept, const std::vector<std::string>& aside) {
     print(fmt::format("the registry is rebuilt from {}: {} servers, {} disks, {} groups\n", kept.file, map.servers.size(),
                       map.disks.size(), map.groups.size()));
     for (const std::string& folder : aside) print(fmt::format("old data is in {}\n", folder));
+    print(admin::noteOnSuspension(kept.known.keys));
 }
 
 // --- a local cluster ------------------------------------------------------------------------------------------------

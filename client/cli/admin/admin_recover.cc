@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include <iostream>
 #include <set>
+#include "client/admin/keys.h"
 #include "client/admin/recovery.h"
 #include "client/cli/admin/admin.h"
 
@@ -65,10 +66,8 @@ public:
 
 private:
     int connected(const std::function<Result<int>(client::Process&, net::Pool&)>& work) {
-        return withProcess(settings_, [&](client::Process& process) {
-            admin::Connections servers(process.ring(), credentials_);
-            return exitCode(work(process, servers.pool()));
-        });
+        const auto run = [&](client::Process& process) { return exitCode(work(process, process.pool())); };
+        return withProcess(settings_, run, {}, credentials_.name); // a recovered registry may suspend the client's key
     }
 
     Result<int> recoverGroup(client::Process& process, net::Pool& pool, const admin::Recover& o) {
@@ -86,6 +85,7 @@ private:
         if (o.damaged) return reportDamaged(o);
         const int code = connected([&](client::Process& process, net::Pool& pool) -> Result<int> {
             TRY_OK(process.run(admin::lockOutRegistries(process.client(), pool, done)));
+            if (const auto keys = process.run(admin::listKeys(process.client()))) print(admin::noteOnSuspension(*keys));
             return report(process.client().cluster.map(), o, done);
         });
         if (code != kFine) std::fputs("skua: the other members are not locked out yet; run this command again\n", stderr);

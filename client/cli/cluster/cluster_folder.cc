@@ -113,9 +113,14 @@ Result<> takeOwnKey(const LocalCluster& cluster) {
     const auto old_client = net::Credentials::loadClient(config.path("key"));
     for (const std::string& one : {key, own})
         if (::access(one.c_str(), F_OK) == 0) TRY_OK(durable::rename(one, unusedPath(one + ".original")));
-    const net::Keys fresh = net::Keys::random(old.cluster(), old.demandsTls());
+    // The copy's registry has the original's list of keys, so the generation and the client's name and version stay.
+    const u16 generation = old.file().generations.back().number();
+    const net::Keys fresh(old.cluster(),
+                          {{net::Keys::randomGeneration(old.cluster(), generation)}, old.file().tls, old.file().secure});
     TRY_OK(fresh.save(key));
-    net::Credentials client = net::Credentials::client(fresh, "local");
+    const bool named = old_client && net::isNamed(old_client->version);
+    net::Credentials client =
+        net::Credentials::client(fresh, named ? old_client->name : "local", named ? old_client->version : 1);
     client.demands_tls |= old_client && old_client->demands_tls;
     TRY_OK(client.saveClient(own));
     TRY_OK(cluster.configure("cluster_key", "cluster.key"));

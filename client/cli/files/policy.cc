@@ -253,10 +253,11 @@ void addPolicy(Commands& all) {
                            for (const auto& one : o->settings)
                                if (auto fine = apply(check, one); !fine) return usage(fine.error().detail);
                            const auto change = [&](Client& client) { return set(client, *path, o->settings, o->json, o->force); };
-                           // The root's policy is that of the whole cluster.
+                           // The root's policy is that of the whole cluster. For a confined key, / is only its volume.
                            if ((std::filesystem::path("/") / *path).lexically_normal() != "/")
                                return withClient(all.settings, change);
                            return withProcess(all.settings, [&](client::Process& process) {
+                               if (process.client().metadata.root() != kRoot) return withClient(process, change);
                                return withClusterKey(process, [&](Client& client, net::Pool&) { return change(client); });
                            });
                        });

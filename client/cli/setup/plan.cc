@@ -92,6 +92,7 @@ Result<> checkSame(const SetupWish& wish, SetupPlan& plan, const ServerEnv& befo
         return refused(fmt::format("{} says that the metadata machines are {}. --metadata is for a new cluster", kSetupConfig,
                                    fmt::join(hosts, ", ")));
     }
+    if (wish.clear) plan.notes.emplace_back("--clear has no effect here: it is for a new cluster.");
     for (const auto& [flag, given, option] :
          {std::tuple{"--machines", wish.machines, "--domains"}, std::tuple{"--shards", wish.shards, "--shards"}}) {
         const std::string made = before.get(Service::kRegistry, option);

@@ -29,6 +29,7 @@ struct SetupWish {
     u64 machines = 0, shards = 0, port = 0; // 0: not given
     std::string capacity;                   // of each new disk, as 500G; empty: all
     bool yes = false;                       // folders on the root file system, too
+    bool clear = false;                     // a new cluster is not secure
 };
 
 struct DiskFacts {

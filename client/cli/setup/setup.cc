@@ -138,15 +138,16 @@ Result<> giveToServers(const std::string& path, bool fresh = false) {
     return Ok{};
 }
 
-Result<std::string> makeKeys() {
+Result<std::string> makeKeys(bool secure) {
     if (::access(kClusterKey, F_OK) != 0) {
         u64 id = 0;
         while (id == 0) id = randomFromKernel();
-        TRY_OK(net::Keys::random(ClusterId{id}).save(kClusterKey));
+        TRY_OK(net::Keys({id}, {{net::Keys::randomGeneration({id}, 0)}, false, secure}).save(kClusterKey));
     }
     TRY(const net::Keys keys, net::Keys::load(kClusterKey));
     TRY_OK(durable::remove(kClientKey)); // of an attempt that was interrupted
-    TRY_OK(net::Credentials::client(keys, "client").saveClient(kClientKey));
+    const u32 version = keys.secure() ? keys.inUse().setupVersion() : 1;
+    TRY_OK(net::Credentials::client(keys, net::kSetupKey, version).saveClient(kClientKey));
     return toHex(keys.cluster().value);
 }
 
@@ -156,7 +157,7 @@ std::string configText(const std::string& cluster, const std::vector<std::string
         "cluster = {}\n"
         "# The metadata machines.\n"
         "registry = {}\n"
-        "# For clients: who may use files.\n"
+        "# For clients. This key reaches all files; `skua admin key add` makes keys with limits.\n"
         "key = client.key\n"
         "# For servers and for `skua admin`. Clients do not need this file.\n"
         "cluster_key = cluster.key\n",
@@ -182,9 +183,9 @@ Result<> writeEnv(const std::string& text) {
 }
 
 // skua.conf comes last: without it the next `setup` begins this again, and finds what is done.
-Result<> prepare(const SetupPlan& plan, std::string cluster) {
+Result<> prepare(const SetupPlan& plan, std::string cluster, bool secure) {
     TRY_OK(durable::makeFolders(kFolder, durable::kSharedFolder));
-    if (plan.makes_cluster) { TRY(cluster, makeKeys()); }
+    if (plan.makes_cluster) { TRY(cluster, makeKeys(secure)); }
     TRY_OK(giveToServers(kClusterKey));
     TRY_OK(durable::makeFolders(kSetupData, durable::kSharedFolder));
     for (const Service service : plan.runs) {
@@ -271,7 +272,7 @@ int setup(const SetupOptions& o) {
     if (o.dry_run) print("Nothing is changed. Without --dry-run:\n");
     sayPlan(*plan);
     if (o.dry_run) return kFine;
-    if (auto done = prepare(*plan, machine->cluster); !done) return fail(whyOf(done.error()));
+    if (auto done = prepare(*plan, machine->cluster, !o.wish.clear); !done) return fail(whyOf(done.error()));
     const bool tell = plan->makes_cluster;
     if (tell && o.foreground) sayNext(*plan);
     flushOutput();
@@ -301,6 +302,8 @@ void addSetup(Commands& all) {
     f.option("--domain", o->wish.domain, "What this machine's disks fail together with, as rack1 (default: the machine)");
     f.option("--name", o->wish.name, "Ending of the servers' names (default: the host name)");
     f.option("--capacity", o->wish.capacity, "How much of each new disk to use, as 500G (default: all)");
+    f.flag("--clear", o->wish.clear,
+           "New cluster: do not encrypt, and accept unnamed keys; `skua admin secure` changes that later");
     f.flag("--yes", o->wish.yes, "Also take folders on the root file system");
     f.flag("--dry-run", o->dry_run, "Say what would be done, and change nothing");
     f.flag("--foreground", o->foreground, "Run the servers as children of this command, as in a container, until it is ended");

@@ -309,6 +309,7 @@ std::string statusText(const StatusReport& report, bool details) {
     if (!report.why_no_space.empty()) text += "the space in use is unknown: " + report.why_no_space + "\n";
     if (!report.upgrade.empty()) text += report.upgrade + "\n";
     if (!report.shards.empty()) text += report.shards + "\n";
+    if (!report.keys.empty()) text += report.keys + "\n";
     text += report.missed_blocks;
     if (!report.unwritable.empty()) text += report.unwritable + "\n";
     text += problems.servers() + problems.disks() + problems.groups();

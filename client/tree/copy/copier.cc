@@ -93,7 +93,7 @@ Task<Result<>> Copier::one(std::string source, std::string target) {
         const std::string path = target.substr(5);
         CO_TRY(const Place place, co_await resolve(metadata_, path, Follow::kLast));
         job.target = place.path;
-        job.dir = place.name.empty() ? kRoot : place.dir;
+        job.dir = place.name.empty() ? metadata_.root() : place.dir;
         job.name = place.name;
         job.there = place.attributes;
         const bool same = job.fromSkua() && place.exists() && place.attributes->inode == job.attributes.inode;

@@ -99,7 +99,7 @@ Task<Result<std::vector<Copier::Job>>> Copier::jobsIn(Job job, InodeId made) {
 
 // Makes it, or finds it there.
 Task<Result<InodeId>> Copier::makeRemoteDir(Job job) {
-    if (job.name.empty()) co_return kRoot;
+    if (job.name.empty()) co_return metadata_.root();
     CO_TRY(const Traits traits, co_await traitsInSkua(job));
     const Attributes& a = traits.attributes;
     const Access access{{a.uid, a.gid}, a.mode & 07777, traits.xattrs};

@@ -13,7 +13,7 @@ constexpr u64 kSettleWithin = 2 * kSecond; // no program waits for a shard that 
 bool DirectoryHolds::needed(InodeId dir) const { return !stop_.isSet() && vfs_.nodes.anyPendingIn(dir); }
 
 void DirectoryHolds::created(const NodePtr& file) {
-    if (file->dir == kRoot) return; // nobody can remove it
+    if (file->dir == vfs_.nodes.root()) return; // nobody can remove it
     young_.push_back({vfs_.clock.now().value + kYoung, file});
     if (!std::exchange(watching_, true)) vfs_.start(watchYoung());
 }

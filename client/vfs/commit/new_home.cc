@@ -72,7 +72,7 @@ Task<Result<Name>> successorOf(Vfs& vfs, NodePtr dir, Name parent) {
 
 // `path` begins with the file's directory.
 Task<Result<Name>> restore(Vfs& vfs, const std::vector<NodePtr>& path) {
-    Name home{kRoot, ""};
+    Name home{vfs.nodes.root(), ""};
     std::size_t removed = 0;
     for (; removed < path.size(); removed++) {
         const auto is = co_await vfs.client.metadata.getAttr(path[removed]->id);

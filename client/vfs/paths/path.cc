@@ -68,7 +68,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
     CO_TRY_AT(path, const auto names, splitPath(path));
     const bool directory = path.ends_with('/') || path.ends_with("/.");
     Step root;
-    root.attributes.inode = kRoot;
+    root.attributes.inode = metadata.root();
     PathWalk walk(root, path, names, directory ? Follow::kLast : follow, directory);
     const std::vector<Step>& way = walk.way();
     for (auto name = walk.next(); name; name = walk.next()) {
@@ -97,7 +97,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
     if (way.size() > 1) {
         place.dir = way[way.size() - 2].attributes.inode;
     } else {
-        CO_TRY_AT(path, place.attributes, co_await metadata.getAttr(kRoot));
+        CO_TRY_AT(path, place.attributes, co_await metadata.getAttr(metadata.root()));
     }
     co_return place;
 }

@@ -394,7 +394,7 @@ TEST_F(Reclaiming, AShardFreesMoreThanItsShareOnlyWhileWritersTakeAllOfIt) {
         now.value += 15 * kSecond;
         std::size_t versions = 0;
         for (int look = 0; look < 5; look++, now.value += kSecond)
-            if (const auto sooner = reclaim.look(rows(), *w.shardDisks, 3, now)) versions += sooner->keys.size();
+            if (const auto sooner = reclaim.look(rows(), *w.shardDisks, {}, 3, now)) versions += sooner->keys.size();
         return versions;
     };
     EXPECT_EQ(freed(0), 9u);

@@ -34,7 +34,7 @@ std::set<std::string> allowed(const raft::StateMachine& machine) {
 
 TEST(Rights, AClientOnlyReadsTheRegistry) {
     EXPECT_EQ(allowed<registry::Request>(registry::Registry()),
-              (std::set<std::string>{"Check", "GetChanges", "GetLevels", "GetMap", "GetShards"}));
+              (std::set<std::string>{"Check", "GetChanges", "GetLevels", "GetMap", "GetOwnKey", "GetShards"}));
 }
 
 TEST(Rights, AClientDoesNotSpeakForServersToShardsAndCoordinators) {
@@ -42,9 +42,9 @@ TEST(Rights, AClientDoesNotSpeakForServersToShardsAndCoordinators) {
     const auto files = allowed<shard::Request>(shard);
     for (const char* of_servers : {"Fate", "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService",
                                    "TakeRepairs", "TakeMoves", "Deliver", "Step", "Purge", "Delivered", "ReportQuota",
-                                   "FreeSooner", "OfferBlocks", "AdoptBlocks", "FindGarbage", "SetShardCount"})
+                                   "FreeSooner", "OfferBlocks", "AdoptBlocks", "FindGarbage", "SetShardCount", "RankVolumes"})
         EXPECT_FALSE(files.contains(of_servers)) << of_servers;
-    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 18);
+    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 19);
     EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 3);
 }
 
@@ -64,6 +64,47 @@ TEST(Rights, ARequestThatNobodyListedNeedsTheClustersKey) {
         EXPECT_FALSE(shard::Shard(kKeys).clientsMayAsk(unknown));
         EXPECT_FALSE(cdc::Coordinator().clientsMayAsk(unknown));
     }
+}
+
+// Says for which client it was asked.
+struct Mirror final : raft::StateMachine {
+    Class classify(std::string_view) const override { return Class::kQuery; }
+    bool clientsMayAsk(std::string_view) const override { return true; }
+    bool anyMemberAnswers(std::string_view) const override { return true; }
+    void apply(store::Transaction&, raft::Time, const raft::Command&, raft::Outcome&) override {}
+    std::optional<raft::Answer> query(const store::Reader&, raft::Time, const raft::Command& c, bool) override {
+        return raft::Answer{{}, wire::encode(c.client)};
+    }
+};
+
+// Id 0 owns the reservations of repair.
+TEST(Rights, AKeyWithLimitsCannotChooseItsClientId) {
+    store::KvMemory kv;
+    raft::Server server(kv, [](GroupId) { return std::make_unique<Mirror>(); }, 1);
+    raft::Effects out;
+    const raft::Moment now{Monotonic{kHour}, Wall{1'700'000'000 * kSecond}};
+    const auto turn = [&] {
+        server.flush(now, out);
+        while (const u64 write = std::exchange(out.write, 0)) server.durable(now, write, out), server.flush(now, out);
+    };
+    server.begin(now, out);
+    server.hostRequest(now, 1, wire::encode(raft::HostRequest{raft::Format{kKeys.cluster(), kCoordinatorGroup, {}, {}, {}}}),
+                       out);
+    turn();
+    u64 token = 1;
+    for (const char* key : {"lab-1", "lab-2"})
+        for (const ClientId chosen : {ClientId{0}, ClientId{7}}) {
+            const auto limits = std::make_shared<const net::Limits>(net::Limits{key, {}, 0, std::nullopt});
+            const net::GroupRequest request{kCoordinatorGroup, chosen, {}, {}, {}, {"?"}};
+            server.arrive(++token, {1, false, kLevel, limits}, wire::encode(request), out);
+        }
+    turn();
+    std::set<std::string> ids{wire::encode(ClientId{0}), wire::encode(ClientId{7})};
+    for (const auto& given : out.replies) {
+        EXPECT_EQ(given.reply.error.code, Code::Ok) << given.reply.error.message();
+        ids.insert(given.reply.body.value);
+    }
+    EXPECT_EQ(ids.size(), 6u);
 }
 
 TEST(Rights, AClientIsRefusedBeforeAnythingIsLogged) {

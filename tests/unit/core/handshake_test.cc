@@ -37,18 +37,75 @@ TEST_F(Net, RefusesAKeyUnderAnotherName) {
     runBlocking(*ring, second.stop());
 }
 
-TEST_F(Net, RefusesARevokedKeyAndEndsItsConnections) {
-    ASSERT_TRUE(call("x"));
-    revoked = "local/1";
-    server.recheckClients();
+class NamedKeys : public Net {
+protected:
+    void change(KeyRow key, KeySettings settings = {}) {
+        key.limits.key = "lab-1";
+        const KeyVersion next{1, gate.list().version.number + 1};
+        gate.install({next, settings, true, {key}});
+        gate.hear(next);
+    }
+    static KeyRow keyOfVersion(u32 version, KeyState state = KeyState::kActive) {
+        KeyRow key;
+        key.version = version;
+        key.state = state;
+        return key;
+    }
+    Result<Message> callWith(Pool& with) {
+        return runBlocking(*ring, with.call(server.address(), {Kind::kBlocks, "x", {}}, kMinute));
+    }
+    Code outcomeOf(const Credentials& credentials) {
+        Pool once(*ring, credentials);
+        const Code code = callWith(once).code();
+        runBlocking(*ring, once.stop());
+        return code;
+    }
+};
+
+TEST_F(NamedKeys, ARevokedKeyLosesItsConnectionsAndHearsWhy) {
+    change(keyOfVersion(kLeastNamed));
+    Pool named(*ring, Credentials::client(keys, "lab-1", kLeastNamed));
+    ASSERT_TRUE(callWith(named));
+    change(keyOfVersion(kLeastNamed, KeyState::kRevoked));
     ASSERT_TRUE(until([&] { return server.connections() == 0; }));
-    const auto reply = call("x");
+    const auto reply = callWith(named);
     EXPECT_EQ(Code::Denied, reply.code());
-    EXPECT_NE(std::string::npos, reply.error().detail.find("'local' version 1"));
-    Pool renewed(*ring, Credentials::client(keys, "local", 2));
-    const auto again = runBlocking(*ring, renewed.call(server.address(), {Kind::kBlocks, "x", {}}, kSecond));
-    EXPECT_TRUE(again) << again.error().message();
-    runBlocking(*ring, renewed.stop());
+    EXPECT_TRUE(reply.error().detail.contains("'lab-1' version 100000000 is revoked")) << reply.error().detail;
+    runBlocking(*ring, named.stop());
+}
+
+TEST_F(NamedKeys, ASecureServerEndsClearConnectionsAndUnnamedKeys) {
+    change(keyOfVersion(kLeastNamed));
+    const Credentials clear = Credentials::client(keys, "lab-1", kLeastNamed);
+    Pool named(*ring, clear);
+    ASSERT_TRUE(call("x") && callWith(named));
+    EXPECT_FALSE(echo.last.tls);
+    change(keyOfVersion(kLeastNamed), {.secure = true});
+    ASSERT_TRUE(until([&] { return server.connections() == 0; }));
+    EXPECT_EQ(Code::Denied, call("x").code());
+    EXPECT_TRUE(callWith(named));
+    EXPECT_TRUE(echo.last.tls);
+    runBlocking(*ring, named.stop());
+}
+
+TEST_F(NamedKeys, BothGenerationsWorkUntilTheOldOneIsRetired) {
+    const Generation next = Keys::randomGeneration(kCluster, 1);
+    const Keys old_file(kCluster, {{keys.inUse()}}), both(kCluster, {{keys.inUse(), next}}), new_file(kCluster, {{next}});
+    EXPECT_EQ(outcomeOf(Credentials::server(new_file, "shard-0")), Code::Unavailable);
+    ASSERT_TRUE(Keys(keys).takeGenerations(both));
+    change({}, {.generation = 1});
+    for (const Keys* file : {&old_file, &both, &new_file}) EXPECT_EQ(outcomeOf(Credentials::server(*file, "shard-0")), Code::Ok);
+    EXPECT_FALSE(Keys(keys).takeGenerations(new_file)) << "clients still have keys of the old generation";
+    change({}, {.generation = 1, .oldest = 1});
+    EXPECT_EQ(outcomeOf(Credentials::server(old_file, "shard-0")), Code::Denied);
+    EXPECT_EQ(outcomeOf(Credentials::client(old_file, "local")), Code::Denied);
+    EXPECT_EQ(outcomeOf(Credentials::server(both, "shard-0")), Code::Ok);
+    EXPECT_EQ(outcomeOf(Credentials::client(new_file, "local")), Code::Ok);
+}
+
+TEST_F(NamedKeys, OnlyTheClustersKeyLearnsWhoIsConnected) {
+    const Message ask{Kind::kKeys, wire::encode(AskAboutKeys{{}, false, true}), {}};
+    EXPECT_EQ(runBlocking(*ring, pool.call(server.address(), ask, kMinute)).code(), Code::NotPermitted);
 }
 
 TEST_F(Net, RefusesAnotherCluster) {
@@ -169,13 +226,13 @@ TEST_F(Net, SendsNoAnswerThatTheClientsProtocolCannotExpress) {
     runBlocking(*ring, old.stop());
 }
 
-TEST(GroupRequest, ShowsItsTag) {
+TEST(GroupRequest, ShowsItsBody) {
     GroupRequest request;
-    EXPECT_EQ(tagIn(wire::encode(request)), 0);
+    EXPECT_EQ(bodyIn(wire::encode(request)), "");
     request.client = ClientId{~0ull};
     request.body.value = "Clients";
-    EXPECT_EQ(tagIn(wire::encode(request)), 'C');
-    EXPECT_EQ(tagIn("short"), 0);
+    EXPECT_EQ(bodyIn(wire::encode(request)), "Clients");
+    EXPECT_EQ(bodyIn("short"), "");
 }
 
 // --- hostile bytes ------------------------------------------------------------------------------------------

@@ -90,7 +90,7 @@ protected:
         r.lowest = RequestId{lowest ? lowest : request};
         r.base = base ? *base : age();
         r.body.value = body;
-        server->request(now(), ++tokens, client.value == 0, std::move(r), out);
+        server->request(now(), ++tokens, {.server = client.value == 0}, std::move(r), out);
         return tokens;
     }
     Age age() { return server->status(now())[0].age; }
@@ -487,7 +487,7 @@ TEST_F(ServerTest, AGroupThatIsNotFormattedSaysSo) {
     net::GroupRequest r;
     r.group = skua::groupOf(ShardId{5});
     r.body.value = "get";
-    server->request(now(), ++tokens, true, std::move(r), out);
+    server->request(now(), ++tokens, {.server = true}, std::move(r), out);
     EXPECT_EQ(answer(tokens), "Unavailable");
 }
 

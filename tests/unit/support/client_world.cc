@@ -1,14 +1,15 @@
 #include "tests/unit/support/client_world.h"
 
+#include "blocks/access.h"
 #include "cdc/state.h"
 #include "core/data/checksum.h"
 #include "core/data/receipt.h"
 
 namespace skua::test {
 
-Task<Result<net::Message>> FakeTransport::call(net::Address to, net::Message request, u64 limit_ns) {
+Task<Result<net::Message>> FakeTransport::callAs(net::LimitsPtr limits, net::Address to, net::Message request, u64 limit_ns) {
     if (request.kind == net::Kind::kGroup) {
-        auto answer = co_await group(to.text, std::move(request), limit_ns);
+        auto answer = co_await group(limits, to.text, std::move(request), limit_ns);
         co_return answer;
     }
     blocks::Request decoded;
@@ -34,6 +35,9 @@ Task<Result<net::Message>> FakeTransport::call(net::Address to, net::Message req
         co_await hardware(decoded, request.payload.size());
         if (clock_.now().value > until) co_return Error(Code::OutcomeUnknown, "no answer in time");
     }
+    net::Peer peer;
+    peer.limits = limits;
+    CO_TRY_OK(blocks::checkAccess(keys_, peer, decoded));
     co_return serve(BlockServiceId{id}, disk, decoded, request.payload);
 }
 
@@ -77,7 +81,7 @@ Task<std::string> FakeTransport::askRegistry(std::string body, u64 limit_ns) {
     co_return wire::encode(reply);
 }
 
-Task<Result<net::Message>> FakeTransport::group(std::string to, net::Message request, u64 limit_ns) {
+Task<Result<net::Message>> FakeTransport::group(net::LimitsPtr limits, std::string to, net::Message request, u64 limit_ns) {
     net::GroupRequest ask;
     CHECK(wire::decode(request.body, ask));
     net::GroupReply reply;
@@ -114,7 +118,8 @@ Task<Result<net::Message>> FakeTransport::group(std::string to, net::Message req
             }
             if (before) before(name);
         }
-        raft::Answer answer = cluster_.askBytes(ask.group, ask.client, ask.body.value, false, false);
+        const ClientId client = limits ? limits->idOf(ask.client) : ask.client;
+        raft::Answer answer = cluster_.askBytes(ask.group, client, ask.body.value, false, false, limits);
         if (!heard) co_return Error(Code::OutcomeUnknown, "no answer in time");
         reply.error = answer.error;
         reply.body.value = answer.body;
@@ -181,6 +186,7 @@ Result<net::Message> FakeTransport::serve(BlockServiceId id, Disk& disk, const b
         return answerOf(Done{});
     }
     if (auto* r = std::get_if<blocks::FinishBlock>(&request)) {
+        if (!disk.blocks.contains(r->id)) return Error(Code::NotFound, "no such block");
         disk.writes++;
         return finish(id, disk, r->id, r->length, r->sum);
     }
@@ -197,7 +203,6 @@ Result<net::Message> FakeTransport::serve(BlockServiceId id, Disk& disk, const b
         disk.reads++;
         auto found = disk.blocks.find(r->id);
         if (found == disk.blocks.end() || fault.forgets || !found->second.whole) return Error(Code::NotFound, "no such block");
-        if (!readKeyHolds(keys_.readKeyKey(), r->id.content, r->key)) return Error(Code::Denied, "read key");
         CHECK(r->offset % kPage == 0 && r->length % kPage == 0 && r->length > 0 && r->length <= kMaxPiece);
         if (only_zeros) return zerosFor(*r);
         if (r->offset + r->length > found->second.bytes.size()) return Error(Code::Invalid, "out of the block");

@@ -75,7 +75,10 @@ public:
 
     FakeTransport(Clock& clock, PureCluster& cluster, const net::Keys& keys) : clock_(clock), cluster_(cluster), keys_(keys) {}
 
-    Task<Result<net::Message>> call(net::Address to, net::Message request, u64 limit_ns) override;
+    Task<Result<net::Message>> call(net::Address to, net::Message request, u64 limit_ns) override {
+        return callAs(nullptr, std::move(to), std::move(request), limit_ns);
+    }
+    Task<Result<net::Message>> callAs(net::LimitsPtr limits, net::Address to, net::Message request, u64 limit_ns);
 
     // The first request that did not arrive does now.
     void arriveLate();
@@ -99,7 +102,7 @@ public:
 private:
     Task<> others(u32 turns);
     Task<std::string> askRegistry(std::string body, u64 limit_ns);
-    Task<Result<net::Message>> group(std::string to, net::Message request, u64 limit_ns);
+    Task<Result<net::Message>> group(net::LimitsPtr limits, std::string to, net::Message request, u64 limit_ns);
 
     Result<net::Message> finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum);
     Result<net::Message> serve(BlockServiceId id, Disk& disk, const blocks::Request& request, const Buffer& payload);
@@ -133,6 +136,7 @@ public:
         return std::move(*value);
     }
     void pass(u64 ns) { (void)run(sleep(clock, ns)); }
+    net::Keys& keys() { return keys_; }
     Fault& fault(u32 service) { return transport.disks.at(service).fault; }
     // Another server has the disk now, or a copy of it, without what was written to it lately. Shards know; clients may not.
     void moveDisk(u32 service);

@@ -7,6 +7,7 @@
 #include "core/async/sync.h"
 #include "core/base/random.h"
 #include "core/net/address.h"
+#include "core/net/gate.h"
 #include "core/net/pool.h"
 #include "core/net/server.h"
 
@@ -60,11 +61,6 @@ protected:
         Message m{Kind::kBlocks, std::move(body), std::move(payload)};
         return runBlocking(*ring, pool.call(server.address(), std::move(m), limit_ns));
     }
-    static ServerOptions options(Net* net) {
-        return {.admit = [net](std::string_view name,
-                               u32 version) { return net->revoked != std::string(name) + "/" + std::to_string(version); },
-                .unsent_bytes = kMostUnsent};
-    }
     // Until `condition`, at most 5 s.
     template <class C>
     bool until(C condition) {
@@ -78,9 +74,9 @@ protected:
 
     std::unique_ptr<Ring> ring = Ring::makeOrExit();
     const Keys keys{kCluster, keyOf(1)};
-    std::string revoked;
+    Gate gate{*ring, keys};
     Echo echo;
-    Server server{*ring, Credentials::server(keys, "blocks-0"), echo, options(this)};
+    Server server{*ring, Credentials::server(keys, "blocks-0"), echo, {.gate = &gate, .unsent_bytes = kMostUnsent}};
     Pool pool{*ring, Credentials::client(keys, "local")};
 };
 

@@ -173,7 +173,7 @@ protected:
         r.request = r.lowest = RequestId{request};
         r.body.value = body;
         r.base = Age{1};
-        hosts[host].server->request(now(host), ++tokens, server, std::move(r), hosts[host].out);
+        hosts[host].server->request(now(host), ++tokens, {.server = server}, std::move(r), hosts[host].out);
         return tokens;
     }
     std::string answer(u32 host, u64 token) {

@@ -19,7 +19,7 @@ public:
 
     // As open(O_CREAT | O_WRONLY) does.
     vfs::NodePtr create(const std::string& name, InodeId dir = kRoot) {
-        auto made = run(mount.names.makeOurs(mount.nodes.of(vfs::Nodes::inoOf(dir)), name, 0644, {}, false));
+        auto made = run(mount.names.makeOurs(mount.nodes.of(mount.nodes.inoOf(dir)), name, 0644, {}, false));
         CHECK(made.has_value());
         (*made)->uses.open();
         return *made;

@@ -1,0 +1,42 @@
+#include "cdc/guard.h"
+
+namespace skua::cdc {
+
+namespace {
+
+using net::Right;
+
+// A request without a rule here does not compile.
+struct Rules {
+    const net::Limits& limits;
+
+    Result<> operator()(MakeDir& op) const {
+        TRY_OK(shard::squash(limits, op));
+        return limits.need(Right::kWrite);
+    }
+    Result<> operator()(const Among<RemoveDir, Rename, Link, Exchange, UndeleteDir> auto&) const {
+        return limits.need(Right::kWrite);
+    }
+    // A volume begins outside of its parent's quota if it has its own.
+    Result<> operator()(MakeVolume& op) const {
+        TRY_OK(limits.needAllVolumes());
+        TRY_OK(limits.need(Right::kPolicy));
+        if (op.quota != shard::Amount{}) TRY_OK(limits.need(Right::kQuota));
+        return (*this)(op.top);
+    }
+    Result<> operator()(const RemoveVolume&) const {
+        TRY_OK(limits.needAllVolumes());
+        return limits.need(Right::kPolicy);
+    }
+    Result<> operator()(const Among<Pending, Check> auto&) const { return limits.needAllVolumes(); }
+    Result<> operator()(const Among<StepDone, WalkDone, SetShards> auto&) const { return net::needsClusterKey(); }
+};
+
+} // namespace
+
+Result<> guard(const net::LimitsPtr& limits, Request& request) {
+    if (!limits) return Ok{};
+    return std::visit(Rules{*limits}, request);
+}
+
+} // namespace skua::cdc

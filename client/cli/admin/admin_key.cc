@@ -1,0 +1,222 @@
+// admin key add, show, rotate, revoke and resume.
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <filesystem>
+#include "client/cli/admin/key_work.h"
+#include "client/cli/owners.h"
+#include "client/tree/volumes.h"
+#include "core/base/durable.h"
+
+namespace skua::cli {
+
+namespace {
+
+struct KeyOptions {
+    std::string name, volume, squash, expires, keep = "1d", output;
+    std::vector<std::string> rights, names;
+    bool read_only = false, clear = false, all = false;
+};
+
+Result<u64> durationOf(const char* option, const std::string& text) {
+    const auto ns = parseDuration(text);
+    if (!ns) return Error(Code::Invalid, fmt::format("{}: {}", option, ns.error().detail));
+    return ns;
+}
+
+// 0: for ever.
+Result<u64> lifeOf(const std::string& text) {
+    if (text == "never") return u64{0};
+    TRY(const u64 ns, durationOf("--expires", text));
+    if (ns == 0) return Error(Code::Invalid, "--expires takes a duration such as 90d, or `never`");
+    return ns;
+}
+
+Result<u8> rightsOf(const KeyOptions& o, bool confined) {
+    if (o.read_only && !o.rights.empty()) return Error(Code::Invalid, "--read-only and --rights exclude each other");
+    u8 rights = o.read_only ? 0 : static_cast<u8>(net::Right::kWrite);
+    const u8 possible = net::kAllRights - (confined ? static_cast<u8>(net::Right::kQuota) : 0);
+    for (const std::string& word : o.rights) {
+        const auto named = std::ranges::find(net::kRights, word, net::nameOf);
+        if (named == net::kRights.end() && word != "all")
+            return Error(Code::Invalid, "--rights takes purge, policy, quota or all, and not " + shellQuoted(word));
+        rights |= word == "all" ? possible : static_cast<u8>(*named);
+    }
+    if (rights > possible) return Error(Code::Invalid, "a key of one volume cannot have the right 'quota'");
+    return rights;
+}
+
+// An empty value must not make a key without that limit, as `--volume "$UNSET"` would.
+Result<registry::AddKey> requestOf(const KeyOptions& o, const Flags& flags) {
+    TRY_OK(net::checkKeyName(o.name));
+    registry::AddKey add;
+    add.limits.key = o.name;
+    add.clear = o.clear;
+    if (flags.given("--volume") && o.volume.empty()) return Error(Code::Invalid, "--volume takes the path of a volume");
+    if (flags.given("--volume")) TRY_OK(remotePath(o.volume));
+    TRY(add.limits.rights, rightsOf(o, flags.given("--volume")));
+    if (flags.given("--expires")) { TRY(add.lives_ns, lifeOf(o.expires)); }
+    if (flags.given("--squash")) {
+        TRY(const client::Owner owner, ownerOf(o.squash));
+        add.limits.squash = {owner.uid, owner.gid};
+    }
+    return add;
+}
+
+// Before the registry is changed: otherwise the key would exist, and nobody would have it.
+Result<> checkOutput(const std::string& path, const std::string& name) {
+    if (path.empty()) return Ok{};
+    if (::access(path.c_str(), F_OK) == 0) {
+        const auto old = net::Credentials::loadClient(path);
+        if (!old || (old->name != name && net::isNamed(old->version)))
+            return Error(Code::Exists, path + " is not a file of this key; remove it, or choose another --output");
+    }
+    const std::string folder = std::filesystem::absolute(path).parent_path();
+    if (::access(folder.c_str(), W_OK) == 0) return Ok{};
+    return Error(fromErrno(errno), folder);
+}
+
+// One file is both the configuration and the key.
+Result<> giveOut(KeyWork& work, const net::KeyRow& key, const std::string& output) {
+    TRY(const net::Credentials credentials, admin::credentialsOf(work.keys, key));
+    TRY(const auto registry, work.config.registry());
+    const std::string text = fmt::format(
+        "# Save this on the client as /etc/skua/skua.conf or ~/.config/skua/skua.conf, with mode 600.\n"
+        "registry = {}\n{}",
+        fmt::join(registry, ", "), credentials.clientText());
+    if (!output.empty()) return replaceSecret(output, text);
+    if (struct stat st{}; ::fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode))
+        (void)::fchmod(STDOUT_FILENO, durable::kPrivate);
+    print(text);
+    return Ok{};
+}
+
+// The key works at all servers that run. The others hear of it when they start.
+Task<Result<>> announce(KeyWork& work, registry::ChangedKey changed, std::string output) {
+    const net::AskAboutKeys ask{changed.version};
+    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
+    const Result<> given = giveOut(work, changed.key, output);
+    if (given) co_return Ok{};
+    co_return Error(Code::Conflict,
+                    fmt::format("{}; `skua admin key show {}` prints the key", told(given.error()), changed.key.name()));
+}
+
+Task<Result<>> addKey(KeyWork& work, KeyOptions o, registry::AddKey request) {
+    CO_TRY_OK(checkOutput(o.output, o.name));
+    if (!o.volume.empty()) {
+        CO_TRY(request.limits.volume, co_await client::volumeAt(work.client.metadata, *remotePath(o.volume)));
+    }
+    request.secret = admin::newSecret(work.keys);
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
+    if (request.limits.any() && !work.list.settings.secure)
+        (void)fail("warning: unnamed keys have no limits, and work until you run `skua admin secure`");
+    co_return co_await announce(work, changed, o.output);
+}
+
+Task<Result<>> showKey(KeyWork& work, KeyOptions o) {
+    CO_TRY_OK(checkOutput(o.output, o.name));
+    CO_TRY(const net::KeyRow key, admin::keyNamed(work.list, o.name));
+    if (key.ended()) co_return Error(Code::Conflict, "the key '" + o.name + "' is revoked or has expired");
+    co_return giveOut(work, key, o.output);
+}
+
+Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Flags& flags) {
+    TRY_OK(net::checkKeyName(o.name));
+    registry::RotateKey rotate;
+    rotate.name = o.name;
+    TRY(rotate.keep_ns, durationOf("--keep", o.keep));
+    if (flags.given("--expires")) { TRY(rotate.lives_ns, lifeOf(o.expires)); }
+    return rotate;
+}
+
+Task<Result<>> rotateKey(KeyWork& work, std::string output, registry::RotateKey request) {
+    CO_TRY_OK(checkOutput(output, request.name));
+    CO_TRY_OK(admin::keyNamed(work.list, request.name));
+    request.secret = admin::newSecret(work.keys);
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
+    CO_TRY_OK(co_await announce(work, changed, output));
+    if (request.keep_ns != 0) co_return Ok{};
+    co_return co_await confirmAtServers(work, changed.version, "the old version of the key has ended");
+}
+
+Task<Result<>> revokeKey(KeyWork& work, std::string name) {
+    CO_TRY_OK(admin::keyNamed(work.list, name));
+    const registry::RevokeKey request{name};
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
+    const std::string done = "the key '" + name + "' is revoked";
+    CO_TRY_OK(co_await confirmAtServers(work, changed.version, done));
+    print(done + ", and all servers have closed its connections\n");
+    co_return Ok{};
+}
+
+Task<Result<>> resumeKeys(KeyWork& work, std::vector<std::string> names) {
+    for (const std::string& name : names) CO_TRY_OK(admin::keyNamed(work.list, name));
+    const registry::ResumeKeys request{names};
+    CO_TRY(const auto reply, co_await admin::changeKeys(work.client, request));
+    const net::AskAboutKeys ask{reply.version};
+    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
+    print(fmt::format("resumed {} key{}\n", reply.resumed, reply.resumed == 1 ? "" : "s"));
+    co_return Ok{};
+}
+
+void nameAndOutput(Flags& f, KeyOptions& o) {
+    f.positional("NAME", o.name, "Name of the key, such as that of a machine or a person");
+    f.option("-o,--output", o.output, "Write the key to this file instead of printing it");
+}
+
+void addKeyAdd(Commands& all) {
+    auto o = std::make_shared<KeyOptions>();
+    Flags& f = all.add("admin key add", "Makes a named key, and prints the one file that its client needs",
+                       "skua admin key add lab-1 --volume /lab --squash 1000:1000 --expires 90d > lab-1.conf", [&all, o] {
+                           const auto request = requestOf(*o, all.chosen());
+                           if (!request) return usage(request.error().detail);
+                           return withKeyList(all.settings, [&](KeyWork& work) { return addKey(work, *o, *request); });
+                       });
+    nameAndOutput(f, *o);
+    f.option("--volume", o->volume, "The key reaches only this volume, which it sees as / (default: all files)");
+    f.flag("--read-only", o->read_only, "The key cannot change anything");
+    f.option("--squash", o->squash, "USER:GROUP that owns all that the key makes; it cannot make devices or set-id files");
+    f.option("--rights", o->rights, "Rights besides writing: purge, policy, quota, or all (default: none of these)");
+    f.option("--expires", o->expires, "The key ends after this time, as 90d (default: never)");
+    f.flag("--clear", o->clear, "Its connections are not encrypted, unless the cluster is secure");
+}
+
+void addKeyRotate(Commands& all) {
+    auto o = std::make_shared<KeyOptions>();
+    Flags& f = all.add("admin key rotate", "Makes a new version of a key, and prints its file",
+                       "skua admin key rotate lab-1 > lab-1.conf", [&all, o] {
+                           const auto request = rotationOf(*o, all.chosen());
+                           if (!request) return usage(request.error().detail);
+                           return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, o->output, *request); });
+                       });
+    nameAndOutput(f, *o);
+    f.option("--keep", o->keep, "The present version works for this time; 0: it ends at once");
+    f.option("--expires", o->expires, "The key ends after this time from now, or `never` (default: as before)");
+    f.note("A running mount reads its key file again when the old version ends, so replace that file before.");
+}
+
+} // namespace
+
+void addAdminKey(Commands& all) {
+    auto o = std::make_shared<KeyOptions>();
+    addKeyAdd(all);
+    addAdminKeyList(all);
+    nameAndOutput(all.add("admin key show", "Prints the file of a key again", "skua admin key show lab-1 > lab-1.conf",
+                          [&all, o] { return withKeyList(all.settings, [&](KeyWork& work) { return showKey(work, *o); }); }),
+                  *o);
+    addKeyRotate(all);
+    Flags& revoke =
+        all.add("admin key revoke", "Ends a key, and closes its connections", "skua admin key revoke lab-1",
+                [&all, o] { return withKeyList(all.settings, [&](KeyWork& work) { return revokeKey(work, o->name); }); });
+    revoke.positional("NAME", o->name, "Name of the key");
+    revoke.note("The exit code is 1 if a server has not confirmed. The key is revoked then, too.");
+    Flags& resume = all.add("admin key resume", "Lets keys work again that a restored or recovered registry has suspended",
+                            "skua admin key resume --all", [&all, o] {
+                                if (o->all != o->names.empty()) return usage("name some keys, or use --all");
+                                return withKeyList(all.settings, [&](KeyWork& work) { return resumeKeys(work, o->names); });
+                            });
+    resume.positional("NAME", o->names, "Names of the keys", false);
+    resume.flag("--all", o->all, "All suspended keys");
+}
+
+} // namespace skua::cli

@@ -1,0 +1,53 @@
+#include "client/cli/admin/key_work.h"
+
+#include <fmt/format.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <filesystem>
+#include "core/base/durable.h"
+
+namespace skua::cli {
+
+namespace {
+
+Task<Result<>> listAndWork(client::Process& process, const std::function<Task<Result<>>(KeyWork&)>& work) {
+    CO_TRY_OK(co_await admin::waitForKeyLevel(process.client()));
+    CO_TRY(net::KeyList list, co_await admin::listKeys(process.client()));
+    net::Keys keys = *process.credentials().keys;
+    keys.follow(list.settings);
+    KeyWork shared{process.client(), process.pool(), process.config(), keys, std::move(list)};
+    co_return co_await work(shared);
+}
+
+} // namespace
+
+int withKeyList(const Settings& settings, const std::function<Task<Result<>>(KeyWork&)>& work) {
+    return asAdministrator(settings, [&](client::Process& process) { return listAndWork(process, work); });
+}
+
+Task<Result<>> confirmAtServers(KeyWork& work, net::KeyVersion version, std::string done) {
+    const net::AskAboutKeys ask{version};
+    const auto servers = co_await admin::askAboutKeys(work.client, work.pool, ask);
+    const std::string missing = admin::unconfirmed(servers);
+    if (missing.empty()) co_return Ok{};
+    Error late(Code::Conflict); // its detail may be longer than a message allows
+    late.detail =
+        fmt::format("{}, but these servers have not confirmed it: {}. They follow when they reach the registry", done, missing);
+    co_return late;
+}
+
+Result<> replaceSecret(const std::string& path, const std::string& text) {
+    std::error_code ec;
+    const std::string real = std::filesystem::canonical(path, ec).string();
+    struct stat old{};
+    if (ec || ::stat(real.c_str(), &old) != 0) return durable::writeFile(path, text);
+    if (!S_ISREG(old.st_mode)) return Error(Code::Invalid, path + " is not a regular file");
+    // Servers may read the file at any moment, so it has its owner before it has its name.
+    const std::string next = real + ".next";
+    TRY_OK(durable::writeFile(next, text));
+    if (old.st_uid == ::geteuid() || ::chown(next.c_str(), old.st_uid, old.st_gid) == 0) return durable::rename(next, real);
+    TRY_OK(durable::remove(next));
+    return Error(Code::Denied, path + " belongs to another user; run this command as that user, or as root");
+}
+
+} // namespace skua::cli

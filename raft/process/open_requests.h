@@ -1,0 +1,46 @@
+// OpenRequests: the requests that a host has not answered yet. It sends their answers, and writes the audit lines.
+//
+// Belongs to the ring's thread.
+#pragma once
+
+#include <map>
+#include "core/base/log.h"
+#include "core/net/server.h"
+#include "raft/host/effects.h"
+#include "raft/process/acts.h"
+
+namespace skua::raft {
+
+// What a host must know of its role's requests, without knowing their types.
+struct RequestKinds {
+    // What an encoded answer to the request with this tag needs of who hears it (core/wire/level.h).
+    u32 (*answerLevel)(u8 tag, std::string_view answer) = nullptr;
+    std::string_view (*nameOf)(u8 tag) = nullptr;
+    Act (*actOf)(std::string_view request) = nullptr;
+};
+
+class OpenRequests {
+public:
+    explicit OpenRequests(RequestKinds kinds) : kinds_(kinds) {}
+
+    // Returns the request's token.
+    u64 open(const net::Message& request, net::Reply reply);
+    // Takes the answers out of `due`, and the requests that will have none.
+    void answer(Effects& due);
+
+private:
+    struct Open {
+        net::Reply reply;
+        u8 tag = 0;
+        Act act;
+    };
+    void answer(Open& open, net::GroupReply& reply);
+    void audit(const Open& open, const Error& result);
+
+    const RequestKinds kinds_;
+    std::map<u64, Open> open_;
+    u64 lastToken_ = 0;
+    log::OncePerSecond refusals_, routine_;
+};
+
+} // namespace skua::raft

@@ -1,0 +1,44 @@
+"""What named keys and volumes cost, for bench.py: the part `keys`."""
+import json
+import os
+import statistics
+import time
+
+from harness import BUILD, Cluster, run
+from keyed import with_key
+from small_files import Record, bounded
+
+
+def rate(client: Cluster, op: str, count: int) -> float:
+    return float(json.loads(client.skua("bench", "meta", "--op", op, "--count", count, "--json").stdout)["ops_per_s"])
+
+
+def ratio(client: Cluster, baseline: Cluster, op: str, count: int, rounds: int) -> tuple[float, str]:
+    """The two take turns at going first, because each round leaves work behind."""
+    ratios = []
+    for n in range(rounds):
+        rates = {one: rate(one, op, count) for one in ((client, baseline) if n % 2 else (baseline, client))}
+        ratios.append(rates[client] / rates[baseline])
+    return statistics.median(ratios), f"{rounds} rounds, {min(ratios):.2f} to {max(ratios):.2f}"
+
+
+def revoking_s(c: Cluster, name: str) -> float:
+    """The command ends when every server has closed the key's connections."""
+    started = time.monotonic()
+    c.skua("admin", "key", "revoke", name)
+    return time.monotonic() - started
+
+
+def bench(record: Record, quick: bool) -> None:
+    count, rounds, volumes = (300, 1, 10) if quick else (10_000, 9, 1000)
+    with Cluster(disks=8, shards=2) as c:
+        c.skua("volume", "create", "/lab")
+        clear, encrypted = with_key(c, "clear", "--volume", "/lab", "--clear"), with_key(c, "tls", "--volume", "/lab")
+        for client, how, bound in ((clear, "without TLS", ">= 0.95"), (encrypted, "with TLS", ">= 0.85")):
+            for op in ("create", "stat"):
+                value, detail = ratio(client, c, op, count, rounds)
+                bounded(record, f"{op} with a confined key, {how} / with an unnamed key", value, "x", bound, detail)
+        run(os.path.join(BUILD, "tests/many_keys"), str(volumes), str(10 * volumes), env=c.env, timeout=600)
+        longest = max(revoking_s(c, f"key-{n}") for n in range(rounds))
+        bounded(record, "`skua admin key revoke` until all servers have confirmed", longest, "s", "<= 2",
+                f"the longest of {rounds}; 11 servers, {10 * volumes} keys")

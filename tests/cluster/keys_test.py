@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""Named keys with real servers: revocation, expiry, rotation, suspension, audit lines and metrics."""
+import errno
+import os
+import re
+import shutil
+import sys
+
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
+from harness import Cluster, main, promise, wait_for, within
+from keyed import audit_lines, client_of, errno_of, keys_of, read, refusal, rotate, with_key, write
+from lost_metadata import lose_all_metadata, metadata_servers
+from watching import text_with, watched
+
+LARGE = os.urandom(3_000_000)
+
+
+@promise
+def a_revoked_key_ends_at_once_also_in_a_running_mount_and_its_name_can_be_used_again():
+    with Cluster(disks=6) as c:
+        c.skua("volume", "create", "/lab")
+        laptop, desk = with_key(c, "laptop", "--volume", "/lab"), with_key(c, "desk", "--volume", "/lab")
+        desk.skua("put", "/f", input=LARGE)
+        stolen = client_of(c, shutil.copy(laptop.env["SKUA_CONFIG"], f"{c.scratch}/stolen.conf"))
+        point = stolen.another_mount()
+        with open(f"{point}/f", "rb", buffering=0) as opened:
+            with within(2, "the revocation"):
+                c.skua("admin", "key", "revoke", "laptop")
+            assert errno_of(opened.read) == errno.EACCES
+        assert errno_of(write, f"{point}/g") == errno.EACCES
+        assert re.search("'laptop' .*is revoked", refusal(stolen, "ls", "/"))
+        assert desk.skua("ls", "/").stdout.split() == [b"f"]
+        assert keys_of(c)["laptop"]["state"] == "revoked"
+        assert with_key(c, "laptop", "--volume", "/lab").skua("cat", "/f").stdout == LARGE
+        refusal(stolen, "ls", "/")
+
+
+@promise
+def a_server_that_was_away_is_named_and_learns_of_the_revocation():
+    with Cluster(disks=1, shards=1) as c:
+        laptop = with_key(c, "laptop")
+        laptop.skua("put", "/f", input=b"small")
+        c.kill("shard-0")
+        assert "have not confirmed it: shard-0" in refusal(c, "admin", "key", "revoke", "laptop")
+        c.start("shard-0")
+        c.skua("admin", "key", "revoke", "laptop")
+        assert "revoked" in refusal(laptop, "cat", "/f")
+
+
+@promise
+def a_key_expires():
+    with Cluster(disks=1, shards=1) as c:
+        guest, staff = with_key(c, "guest", "--expires", "1s"), with_key(c, "staff", "--expires", "90d")
+        wait_for(lambda: keys_of(c)["guest"]["state"] == "expired", 30, "the expiry")
+        wait_for(lambda: b"expired" in guest.skua("ls", "/", check=False).stderr, 10, "the refusal")
+        staff.skua("ls", "/")
+
+
+@promise
+def a_mount_goes_on_with_the_new_version_of_its_key():
+    with Cluster(disks=6) as c:
+        c.skua("volume", "create", "/lab")
+        lab = with_key(c, "lab-1", "--volume", "/lab")
+        first = client_of(c, shutil.copy(lab.env["SKUA_CONFIG"], f"{c.scratch}/first.conf"))
+        point = lab.another_mount()
+        rotate(c, lab, "lab-1")
+        first.skua("put", "/f", input=b"the old version lasts a day")
+        with open(f"{point}/long", "wb", buffering=0) as f:
+            f.write(LARGE)
+            rotate(c, lab, "lab-1", "--keep", "0")
+            f.write(LARGE)
+        assert lab.skua("cat", "/long").stdout == 2 * LARGE
+        assert "'lab-1'" in refusal(first, "ls", "/")
+
+
+@promise
+def a_restored_registry_suspends_keys_because_it_may_have_lost_a_revocation():
+    with Cluster(disks=6, shards=2) as c:
+        c.skua("volume", "create", "/lab")
+        laptop, desk = with_key(c, "laptop", "--volume", "/lab"), with_key(c, "desk", "--volume", "/lab")
+        desk.skua("put", "/f", input=LARGE)
+        c.skua("admin", "backup", f"{c.scratch}/backup")
+        c.skua("admin", "key", "revoke", "laptop")
+        lose_all_metadata(c)
+        c.cluster("start", *metadata_servers(c), *(f"blocks-{n}" for n in range(6)))
+        assert b"skua admin key resume" in c.skua("admin", "restore", f"{c.scratch}/backup", timeout=180).stdout
+        assert all("suspended" in refusal(client, "ls", "/") for client in (laptop, desk))
+        c.skua("admin", "key", "resume", "desk")
+        wait_for(lambda: desk.skua("cat", "/f", check=False).stdout == LARGE, 45, "the file")
+        assert "suspended" in refusal(laptop, "ls", "/")
+
+
+@promise
+def a_rebuilt_registry_keeps_keys_and_revocations():
+    with Cluster(disks=1, shards=1) as c:
+        laptop, desk = with_key(c, "laptop"), with_key(c, "desk")
+        c.skua("admin", "secure")
+        c.skua("admin", "key", "revoke", "laptop")
+        with_key(c, "the-last")
+        wait_for(lambda: all(b"the-last" in read(f"{c.dir}/{name}/map") for name in ("shard-0", "cdc-0")), 10, "the stored keys")
+        c.kill("registry-0")
+        shutil.rmtree(f"{c.dir}/registry-0")
+        assert b"skua admin key resume" in c.skua("admin", "rebuild-registry", timeout=60).stdout
+        c.cluster("up")
+        assert [keys_of(c)[name]["state"] for name in ("client", "desk", "laptop")] == ["active", "suspended", "revoked"]
+        c.skua("admin", "key", "resume", "--all")
+        desk.skua("ls", "/")
+        assert "revoked" in refusal(laptop, "ls", "/")
+        assert c.status()["secure"]
+
+
+@promise
+def administrative_acts_and_refusals_have_audit_lines():
+    with Cluster(disks=1, shards=1) as c:
+        c.skua("volume", "create", "/lab")
+        boss, staff = with_key(c, "boss", "--volume", "/lab", "--rights", "all"), with_key(c, "staff", "--volume", "/lab")
+        name = "/line\naudit key=forged"
+        for text in (b"1", b"2"):
+            boss.skua("put", name, input=text)
+        refusal(staff, "purge", name)
+        boss.skua("purge", name)
+        boss.skua("policy", "set", "/", "retention=1d")
+        c.skua("admin", "key", "revoke", "staff")
+        c.skua("admin", "upgrade", "--hold")
+        refusal(staff, "ls", "/")
+        expected = (r'result="done" act=MakeVolume.*lab', r'result="done" act=AddKey.*boss', r'key=staff .*right.*act=PurgeNow',
+                    r'key=boss address=127\.0\.0\.1:\d+ result="done" act=PurgeNow', r'key=boss .*act=SetPolicy',
+                    r"act=RevokeKey.*staff", r"act=Upgrade", r"revoked.*act=Connect")
+        for pattern in expected:
+            wait_for(lambda wanted=pattern: any(re.search(wanted, line) for line in audit_lines(c)), 10, pattern)
+        assert not re.search(r"^audit", c.log("shard-0"), re.MULTILINE)
+
+
+@promise
+def servers_count_requests_and_bytes_by_key():
+    with Cluster(disks=1, shards=1) as c:
+        c.wait_for_level()
+        shard, blocks = watched(c, "shard-0"), watched(c, "blocks-0")
+        wait_for(lambda: c.status()["writable"], 30, "the servers")
+        busy = with_key(c, "busy")
+        write(f"{c.scratch}/large", LARGE)
+        busy.skua("cp", f"{c.scratch}/large", "skua:/large")
+        busy.skua("cp", "skua:/large", f"{c.scratch}/back")
+        assert read(f"{c.scratch}/back") == LARGE
+        text_with(shard, "/metrics", 'skua_key_requests_total{key="busy"}')
+        text = text_with(blocks, "/metrics", 'skua_key_requests_total{key="busy"}')
+        for way in ("received", "sent"):
+            assert float(re.search(rf'skua_key_{way}_bytes_total{{key="busy"}} (\S+)', text)[1]) >= len(LARGE), text
+
+
+main()
