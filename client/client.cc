@@ -51,9 +51,10 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
     metadata.reservations().setLife(options.reservation_s);
     services.setKeys(blockKeys);
     services.setReport([this](BlockServiceId service, BlockId block) { return reportBadBlock(metadata, service, block); });
-    metadata.setMend([this](ReservationId reservation, ContentId content, std::vector<shard::SpanWithProofs>& spans) {
-        return mendSpans(*this, reservation, content, spans);
-    });
+    metadata.setMend(
+        [this](ReservationId reservation, ContentId content, InodeId edited, std::vector<shard::SpanWithProofs>& spans) {
+            return mendSpans(*this, reservation, content, edited, spans);
+        });
 }
 
 Task<Result<>> Client::start(u64 limit_ns) {

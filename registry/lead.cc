@@ -98,7 +98,10 @@ Result<> Registry::admitShards(const store::Reader& r, Age now) const {
     const std::size_t needed = std::min<std::size_t>(all.replicas, first == all.groups.end() ? 1 : first->second.members.size());
     const std::size_t able = serversForShards(all).size();
     if (able >= needed) return Ok{};
-    if (now.value <= startedAt_.value + kUpWithin) return Error(Code::Busy, "the registry has not heard all servers yet");
+    // A server tells its level less often than it sends heartbeats.
+    const auto untold = [&](const auto& one) { return one.second.steady_ns > 0 && !mayHave(r, one.first, one.second.row.role); };
+    if (now.value <= startedAt_.value + kUpWithin || std::ranges::any_of(all.hosts, untold))
+        return Error(Code::Busy, "the registry has not heard all servers yet");
     return Error(Code::Conflict, fmt::format("new shards need {} shard servers that run and have room, but there are {}; "
                                              "`skua status` says which are missing",
                                              needed, able));

@@ -81,9 +81,10 @@ sim: $(SIM)
 
 demo: all
 	@tools/demo.sh
-bench: all $(SIM) $(O)/tests/many_keys
+BENCH_TOOLS := $(SIM) $(O)/tests/many_keys $(O)/tests/apply_measure
+bench: all $(BENCH_TOOLS)
 	@python3 tests/bench/bench.py --build $(O)
-bench-record: all $(SIM) $(O)/tests/many_keys
+bench-record: all $(BENCH_TOOLS)
 	@python3 tests/bench/bench.py --build $(O) --record
 bench-rig: all
 	@python3 tests/rig/bench.py --build $(O) $(if $(RECORD),--record) $(PARTS)

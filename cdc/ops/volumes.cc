@@ -28,6 +28,7 @@ Next Script<MakeVolume>::forward(const Txn& t, const MakeVolume& op) {
     Next next = Script<MakeDir>::forward(t, op.top);
     if (auto* create = actionIn<shard::CreateDir>(next)) {
         create->volume = t.dir;
+        create->above.quota_bytes = create->above.quota_entries = 0; // The volume's keys must not learn them.
         create->own.quota_bytes = op.quota.bytes;
         create->own.quota_entries = op.quota.inodes;
         if (op.quota != shard::Amount{}) create->own.quota_root = t.dir;

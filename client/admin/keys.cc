@@ -73,6 +73,7 @@ Result<net::Credentials> credentialsOf(const net::Keys& keys, const net::KeyRow&
                                  key.name(), key.generation));
     net::Credentials made = net::Credentials::client(net::Keys(keys.cluster(), {{*from}}), key.name(), key.version);
     made.demands_tls = !key.clear;
+    made.limits = key.limits.print();
     return made;
 }
 

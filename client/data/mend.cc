@@ -47,6 +47,17 @@ Task<bool> renewReceipts(Client& client, std::vector<shard::SpanWithProofs>& spa
     co_return changed;
 }
 
+// A shard knows the volume of a content without spans only by its file.
+Task<Result<ReadKey>> keyOf(Client& client, ContentId content, InodeId edited) {
+    const Generation none;
+    const auto alone = co_await client.metadata.spans(content, none, 0, 0); // no span: the key alone
+    if (alone) co_return alone->read_key;
+    if (alone.code() != Code::Stale || edited.none()) co_return alone.error();
+    CO_TRY(const auto opened, co_await client.metadata.open(edited));
+    if (opened.attributes.content != content) co_return alone.error();
+    co_return opened.read_key;
+}
+
 // Under which a span of that geometry and length is one span.
 Policy policyOf(const SpanRecord& span) {
     const u64 stripe = static_cast<u64>(span.geometry.cell) * span.geometry.data;
@@ -77,7 +88,7 @@ Task<Result<shard::SpanWithProofs>> writtenAnew(Client& client, NewId id, Conten
     co_return co_await writer.finish();
 }
 
-Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId content,
+Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId content, InodeId edited,
                          std::vector<shard::SpanWithProofs>& spans) {
     NewId id;
     id.from = client.metadata.reservations().find(content.shard(), reservation);
@@ -95,10 +106,9 @@ Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId co
     }
     if (which.empty()) co_return Error(Code::Stale, "a disk has appeared elsewhere, and the map does not say which");
     log::warn("written anew: disks have moved or are lost content={} spans={}", content.value, which.size());
-    const Generation none;
-    CO_TRY(auto key, co_await client.metadata.spans(content, none, 0, 0)); // no span: the key alone
+    CO_TRY(const ReadKey key, co_await keyOf(client, content, edited));
     for (const std::size_t i : which) {
-        OldSpan before{content, key.read_key, spans[i].span};
+        OldSpan before{content, key, spans[i].span};
         auto anew = co_await writtenAnew(client, id, content, std::move(before));
         if (anew.code() == Code::Io || anew.code() == Code::Corrupt)
             co_return Error(Code::Stale, "disks were lost while the file was written; write it again: " + anew.error().detail);

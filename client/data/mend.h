@@ -22,6 +22,8 @@ struct OldSpan {
 };
 Task<Result<shard::SpanWithProofs>> writtenAnew(Client& client, NewId id, ContentId to, OldSpan old);
 
-Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId content, std::vector<shard::SpanWithProofs>& spans);
+// `edited` is the file that has this content already, if there is one.
+Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId content, InodeId edited,
+                         std::vector<shard::SpanWithProofs>& spans);
 
 } // namespace skua::client

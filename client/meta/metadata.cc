@@ -212,6 +212,8 @@ ContentId contentOf(const R& request) {
     if constexpr (requires { request.content.spans; }) return request.content.content;
     else return request.content;
 }
+InodeId editedBy(const shard::EditContent& request) { return request.inode; }
+InodeId editedBy(const auto&) { return {}; }
 } // namespace
 
 template <class R>
@@ -223,7 +225,7 @@ Task<Result<typename R::Reply>> Metadata::commit(GroupId group, R request, Commi
         R copy = request;
         auto reply = co_await leases_.mutate(group, std::move(copy));
         if (reply.code() != Code::Stale) co_return reply;
-        CO_TRY_OK(co_await mend_(request.reservation, contentOf(request), spansOf(request)));
+        CO_TRY_OK(co_await mend_(request.reservation, contentOf(request), editedBy(request), spansOf(request)));
     }
 }
 

@@ -116,7 +116,7 @@ public:
     Task<Result<u64>> stageSpans(shard::StageSpans request);
     // Of these commits: writes anew what a shard refuses as Stale because its disk has appeared elsewhere since
     // (client/data/mend.h).
-    using Mend = std::function<Task<Result<>>(ReservationId, ContentId, std::vector<shard::SpanWithProofs>&)>;
+    using Mend = std::function<Task<Result<>>(ReservationId, ContentId, InodeId edited, std::vector<shard::SpanWithProofs>&)>;
     void setMend(Mend mend) { mend_ = std::move(mend); }
     Task<Result<>> abandonBlocks(shard::AbandonBlocks request);
     Task<Result<>> hold(InodeId inode, bool release = false);

@@ -111,7 +111,7 @@ bool Config::hasOwnKey() const {
 
 std::vector<std::string> Config::warnings() const {
     std::vector<std::string> known = settingNames();
-    if (hasOwnKey()) known.insert(known.end(), {"name", "version", "generation", "tls"});
+    if (hasOwnKey()) known.insert(known.end(), {"name", "version", "generation", "limits", "tls"});
     std::vector<std::string> out;
     for (const auto& [key, line] : lines_)
         if (out.size() < kMostWarnings && std::ranges::count(known, key) == 0)

@@ -22,7 +22,8 @@ namespace skua::net {
 namespace {
 
 using Values = std::map<std::string, std::string>;
-constexpr std::array<std::string_view, 8> kNames{"name", "version", "cluster", "key", "tls", "generation", "next_key", "secure"};
+constexpr std::array<std::string_view, 9> kNames{"name",       "version",  "cluster", "key",   "tls",
+                                                 "generation", "next_key", "secure",  "limits"};
 constexpr u16 kLastGeneration = 60'000;
 
 u64 firstBytes(const MacKey& key) {
@@ -268,13 +269,16 @@ Result<Credentials> Credentials::loadClient(const std::string& path) {
     TRY(c.key, keyFrom(values, "key", path));
     TRY(c.generation, generationFrom(values, path));
     TRY(c.demands_tls, switchFrom(values, "tls", path));
+    const auto limits = values.contains("limits") ? fromHex(values["limits"]) : u64{0};
+    if (!limits) return Error(Code::Invalid, path + ": `limits` must be 16 hex digits");
+    c.limits = *limits;
     return c;
 }
 
 std::string Credentials::clientText() const {
     return "# A client's key of a SkuaFS cluster: keep it secret.\nname = " + name + "\nversion = " + std::to_string(version) +
            "\ncluster = " + toHex(cluster.value) + "\nkey = " + hex(key) + "\n" + generationLine(generation) +
-           tlsLine(demands_tls);
+           (limits == 0 ? "" : "limits = " + toHex(limits) + "\n") + tlsLine(demands_tls);
 }
 
 Result<> Credentials::saveClient(const std::string& path) const { return writeSecret(path, clientText()); }

@@ -6,9 +6,11 @@
 // Both files may have these lines:
 //   tls = yes        A process that loads the file accepts only encrypted connections (handshake.h).
 //   generation = N   Which secret of the cluster `key` is, or is derived from. The first one is 0.
+// The file of a key with limits (rights.h) also has:
+//   limits = <16 hex>     A hash of them. It only tells a running client whether it can go on with this key.
 // cluster.key may also have:
 //   next_key = <64 hex>   The next generation, during a rotation.
-//   secure = yes          The cluster has been secure from its start (KeySettings::secure).
+//   secure = yes          The cluster is secure, whatever a restored registry says (KeySettings::secure).
 //
 // A key file that its group or others can read is refused. Keys are never logged.
 #pragma once
@@ -110,6 +112,7 @@ struct Credentials {
     std::string name;   // at most kMaxPeerName bytes; a server's is for logs
     u32 version = 0;    // of a client's key
     u16 generation = 0; // of a client's key
+    u64 limits = 0;     // of a client's key: Limits::print()
     ClusterId cluster;
     MacKey key{};             // clientKey() or serverKey()
     std::optional<Keys> keys; // servers

@@ -67,17 +67,18 @@ Offload& Pool::helper() {
     return *helper_;
 }
 
-// True: there is another key to try. A key of another name has other limits and another client id, so it replaces only an
-// unnamed one.
+// True: there is another key to try. A client learns its limits when it starts, so the new key must have the same ones.
 Task<bool> Pool::renewKey(MacKey refused) {
     if (credentials_.key != refused) co_return true;
     if (options_.key_file.empty() || stopping_) co_return false;
     Result<Credentials> read = Code::NotFound;
     Offload::Job job = helper().run([&] { read = Credentials::loadClient(options_.key_file); });
     co_await job;
-    const bool fits =
-        read && read->cluster == credentials_.cluster && (read->name == credentials_.name || !isNamed(credentials_.version));
-    if (fits && read->key != credentials_.key) {
+    if (!read || read->cluster != credentials_.cluster || read->key == credentials_.key) co_return credentials_.key != refused;
+    if (read->limits != credentials_.limits) {
+        static log::OncePerSecond often;
+        if (often.allow()) log::error("the new key in its file has other limits; mount again to use it name={}", read->name);
+    } else {
         log::info("continues with the new key in its file name={} version={}", read->name, read->version);
         credentials_ = std::move(*read);
     }

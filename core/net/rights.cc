@@ -40,4 +40,10 @@ ClientId Limits::idOf(ClientId chosen) const {
     return {std::max<u64>(id, 1)};
 }
 
+u64 Limits::print() const {
+    if (!any()) return 0;
+    const ClientId with_rights = idOf({rights});
+    return squash ? idOf({with_rights.value ^ (u64{squash->uid} << 32 | squash->gid)}).value : with_rights.value;
+}
+
 } // namespace skua::net

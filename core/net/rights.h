@@ -53,6 +53,7 @@ struct Limits {
     Error refusal(std::string_view why) const;
     // The id under which servers know a client of this key. The client cannot choose it, so it cannot act as another one.
     ClientId idOf(ClientId chosen) const;
+    u64 print() const; // differs between keys that a running client cannot swap; 0: there are no limits
 };
 using LimitsPtr = std::shared_ptr<const Limits>; // null: there are none
 

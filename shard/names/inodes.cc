@@ -168,10 +168,10 @@ void placeIn(const store::Reader& rows, InodeId dir, Inode& row) {
     row.volume = parent->volume;
 }
 
-void dropPrivileges(const Context& ctx, Inode& row) {
-    if (!ctx.limits || !ctx.limits->squash) return;
-    row.mode &= ~kSetId;
-    std::erase_if(row.xattrs, [](const Xattr& xattr) { return xattr.name == kCapabilities; });
+bool dropPrivileges(const Context& ctx, Inode& row) {
+    if (!ctx.limits || !ctx.limits->squash || row.directory) return false;
+    const bool set_id = (std::exchange(row.mode, row.mode & ~kSetId) & kSetId) != 0;
+    return std::erase_if(row.xattrs, [](const Xattr& xattr) { return xattr.name == kCapabilities; }) > 0 || set_id;
 }
 
 Result<> checkXattr(std::string_view name, const Bytes& value) {

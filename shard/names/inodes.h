@@ -29,8 +29,9 @@ Result<Inode> fresh(const Context&, InodeId, InodeType, u32 mode, u32 uid, u32 g
 
 // A new file or special inode gets the volume and the quota of its directory.
 void placeIn(const store::Reader&, InodeId dir, Inode&);
-// The content has changed. If a squashed key did that, the file loses its set-id bits and capabilities.
-void dropPrivileges(const Context&, Inode&);
+// The content or the owner has changed. If a squashed key did that, the file loses its set-id bits and capabilities.
+// True: it had some.
+bool dropPrivileges(const Context&, Inode&);
 
 // Adds to the counts of an inode that may live elsewhere (then by the outbox: the answer to the client
 // waits for it). ctime 0 leaves it. Inodes that are gone are not counted.

@@ -28,7 +28,8 @@ Result<Done> apply(Context& ctx, const FoldContent& op) {
     TRY(Inode inode, inodes::load(ctx.config, ctx.rows, op.inode));
     const u64 before = inode.stored;
     TRY_OK(contents::fold(ctx, op, inode));
-    if (inode.stored != before) inodes::store(ctx, op.inode, inode);
+    // The shard cannot know that the new spans have the same bytes.
+    if (inodes::dropPrivileges(ctx, inode) || inode.stored != before) inodes::store(ctx, op.inode, inode);
     return Done{};
 }
 

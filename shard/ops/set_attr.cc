@@ -11,6 +11,7 @@ Result<SetAttr::Reply> apply<SetAttr>(Context& ctx, const SetAttr& op) {
         row.atime = op.atime.value_or(row.atime);
     } else {
         inodes::setSome(row, op);
+        if (op.uid || op.gid) inodes::dropPrivileges(ctx, row);
         if (op.mtime) row.mtime = *op.mtime;
         if (op.atime_now) row.atime = ctx.stamp();
         if (op.mtime_now) row.mtime = ctx.stamp();

@@ -74,6 +74,35 @@ def a_mount_goes_on_with_the_new_version_of_its_key():
 
 
 @promise
+def a_mount_does_not_go_on_with_a_key_that_has_other_limits():
+    with Cluster(disks=1, shards=1) as c:
+        c.skua("volume", "create", "/lab")
+        desk = with_key(c, "desk", "--rights", "all")
+        point = desk.another_mount()
+        c.skua("admin", "key", "revoke", "desk")
+        os.remove(desk.env["SKUA_CONFIG"])
+        with_key(c, "desk", "--volume", "/lab").skua("put", "/f", input=b"x")
+        assert errno_of(write, f"{point}/g") == errno.EACCES
+
+
+@promise
+def a_cluster_stays_secure_when_an_older_backup_is_restored():
+    with Cluster(disks=6, shards=1) as c:
+        c.wait_for_level()
+        c.skua("put", "/f", input=LARGE)
+        c.skua("admin", "backup", f"{c.scratch}/backup")
+        unnamed = read(f"{c.dir}/local.key")
+        c.skua("admin", "secure")
+        lose_all_metadata(c)
+        c.cluster("start", *metadata_servers(c), *(f"blocks-{n}" for n in range(6)))
+        c.skua("admin", "restore", f"{c.scratch}/backup", timeout=180)
+        write(f"{c.dir}/local.key", unnamed)
+        assert "named key" in refusal(c, "ls", "/")
+        c.skua("admin", "key", "add", "client", "--rights", "all", "-o", f"{c.dir}/local.key")
+        wait_for(lambda: c.skua("cat", "/f", check=False).stdout == LARGE, 45, "the file")
+
+
+@promise
 def a_restored_registry_suspends_keys_because_it_may_have_lost_a_revocation():
     with Cluster(disks=6, shards=2) as c:
         c.skua("volume", "create", "/lab")

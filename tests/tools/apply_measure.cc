@@ -2,7 +2,10 @@
 // disks and sockets. Processor time a create, so that it tells something on a busy machine too; under
 // `valgrind --tool=callgrind` even more.
 //
-//   apply_measure [CREATES [BYTES [REPLICAS]]]     100,000 files of 0 bytes, one replica; rows in folders of their own in /tmp
+//   apply_measure [CREATES [BYTES [REPLICAS [VOLUMES]]]]
+//
+// By default, it makes 100,000 files of 0 bytes with one replica, whose rows are in /tmp. With VOLUMES, the shard has so many
+// volumes, and a key that is confined to the last one makes the files.
 #include <sys/resource.h>
 #include <unistd.h>
 #include <cstdio>
@@ -89,7 +92,7 @@ struct World {
         last = reply.body.value;
     }
     template <class R>
-    void ask(const R& request) {
+    void ask(const R& request, bool server = false) {
         net::GroupRequest r;
         r.group = kShard;
         r.client = ClientId{7};
@@ -97,7 +100,13 @@ struct World {
         r.lowest = RequestId{requests > kInFlight ? requests - kInFlight : 1};
         r.base = age;
         r.body.value = wire::encode(shard::Request(request));
-        leader->server->arrive(requests, {1, false}, wire::encode(r), leader->out);
+        leader->server->arrive(requests, {1, server, kLevel, server ? nullptr : limits}, wire::encode(r), leader->out);
+    }
+    void makeVolume(u64 number) {
+        dir = InodeId::make(InodeType::kDirectory, 100 + number, ShardId{0});
+        ask(shard::Step{TxnId{number}, 0, TxnId{number}, shard::CreateDir{dir, kRoot, 0755, 0, 0, dir}}, true);
+        (void)answer();
+        limits = std::make_shared<const net::Limits>(net::Limits{"key", dir, net::kAllRights, {}});
     }
     // Carries out what was asked; the last answer.
     const std::string& answer() {
@@ -114,6 +123,8 @@ struct World {
     std::vector<std::unique_ptr<Host>> hosts;
     Host* leader = nullptr;
     u64 clock = kHour, ticked = 0, requests = 0;
+    InodeId dir = kRoot;
+    net::LimitsPtr limits;
     Age age;
     std::string last;
 };
@@ -124,6 +135,7 @@ int main(int argc, char** argv) {
     const u64 creates = argc > 1 ? std::strtoull(argv[1], nullptr, 10) : 100'000;
     const u64 bytes = argc > 2 ? std::strtoull(argv[2], nullptr, 10) : 0;
     const u64 replicas = argc > 3 ? std::strtoull(argv[3], nullptr, 10) : 1;
+    const u64 volumes = argc > 4 ? std::strtoull(argv[4], nullptr, 10) : 0;
     const std::string dir = "/tmp/apply_measure-" + std::to_string(::getpid());
     {
         std::vector<std::unique_ptr<store::KvRocksdb>> stores;
@@ -136,6 +148,7 @@ int main(int argc, char** argv) {
             stores.push_back(std::move(*kv));
         }
         world.format();
+        for (u64 n = 1; n <= volumes; n++) world.makeVolume(n);
         const double before = processorSeconds();
         shard::ReserveIds::Reply ids;
         for (u64 i = 0; i < creates; i++) {
@@ -145,7 +158,7 @@ int main(int argc, char** argv) {
                 CHECK(wire::decode(world.answer(), ids));
             }
             shard::CommitFile file;
-            file.dir = kRoot;
+            file.dir = world.dir;
             file.name = "n" + std::to_string(i);
             file.reservation = ids.reservation;
             file.commit_mode = shard::CommitMode::kReplace;

@@ -24,7 +24,7 @@ std::string some(const std::set<std::string>& names) {
 }
 
 Result<> writeGenerations(const KeyWork& work, std::vector<net::Generation> generations) {
-    const net::Keys next(work.keys.cluster(), {std::move(generations), work.keys.file().tls, work.keys.file().secure});
+    const net::Keys next(work.keys.cluster(), {std::move(generations), work.keys.file().tls, work.keys.secure()});
     return replaceSecret(work.config.path("cluster_key"), next.text());
 }
 

@@ -14,6 +14,8 @@ Task<Result<net::KeyRow>> keyOfSetup(KeyWork& work) {
     add.limits.key = net::kSetupKey;
     for (int n = 2; admin::keyNamed(work.list, add.limits.key); n++) add.limits.key = fmt::format("{}-{}", net::kSetupKey, n);
     add.secret = admin::newSecret(work.keys);
+    // `skua setup` derives this version, also when it sets up new machines for a restore.
+    if (add.limits.key == net::kSetupKey && !work.list.settings.secure) add.secret.version = work.keys.inUse().setupVersion();
     add.of_setup = true;
     CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, add));
     const net::AskAboutKeys ask{changed.version};
@@ -37,6 +39,16 @@ Task<Result<>> replaceOwnKey(KeyWork& work, bool dry_run) {
     co_return Ok{};
 }
 
+// An earlier backup would otherwise make the cluster accept unnamed keys again.
+Result<> markClusterKey(const KeyWork& work) {
+    net::Keys::File file = work.keys.file();
+    if (std::exchange(file.secure, true)) return Ok{};
+    const std::string path = work.config.path("cluster_key");
+    TRY_OK(replaceSecret(path, net::Keys(work.keys.cluster(), std::move(file)).text()));
+    print(path + " says now that the cluster is secure; copy it to the other servers, and to where you keep it for restores\n");
+    return Ok{};
+}
+
 Task<Result<>> makeSecure(KeyWork& work, bool dry_run) {
     const net::AskAboutKeys ask{{}, false, true};
     const auto servers = co_await admin::askAboutKeys(work.client, work.pool, ask);
@@ -54,6 +66,8 @@ Task<Result<>> makeSecure(KeyWork& work, bool dry_run) {
     const registry::RaiseKeySettings request{{.secure = true}};
     CO_TRY(const net::KeyVersion version, co_await admin::changeKeys(work.client, request));
     const std::string done = "the cluster is secure";
+    if (const Result<> marked = markClusterKey(work); !marked)
+        co_return Error(marked.code(), done + ", but its key file does not say so yet: " + marked.error().detail);
     CO_TRY_OK(co_await confirmAtServers(work, version, done));
     print(done + ": servers accept only named keys, and encrypt all connections\n");
     co_return Ok{};

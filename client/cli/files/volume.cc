@@ -87,8 +87,8 @@ void addVolume(Commands& all) {
         .flag("--json", o->json, "Print JSON");
 
     const auto remove = [](FileSystem& fs, std::string path) { return client::removeVolume(fs.metadata(), std::move(path)); };
-    all.add("volume remove", "Removes an empty volume; its keys stay until you revoke them", "skua volume remove /lab",
-            [&all, o, remove] { return forPath(all.settings, o->path, remove); })
+    all.add("volume remove", "Removes an empty volume; its keys reach its removed files until you revoke them",
+            "skua volume remove /lab", [&all, o, remove] { return forPath(all.settings, o->path, remove); })
         .positional("PATH", o->path, "The volume");
 }
 

@@ -1,6 +1,8 @@
 // Volumes, and what the limits of a key allow in them.
 #include <sys/stat.h>
 #include "client/admin/fsck.h"
+#include "client/data/edit.h"
+#include "client/data/folds.h"
 #include "shard/check/invariants.h"
 #include "tests/unit/support/keyed_client.h"
 
@@ -177,6 +179,49 @@ TEST_F(Volumes, ASquashedKeyOwnsAllThatItMakesAndGivesNoPrivileges) {
     ASSERT_TRUE(w.run(w.fs.chmod(file, 04755)));
     ASSERT_TRUE(w.run(key.fs.truncate("/f", 5)));
     EXPECT_EQ(stat("/lab/f").mode & 07777, 0755u) << "it has changed a program that runs with other rights";
+}
+
+TEST_F(Volumes, ASquashedKeyThatFoldsOrTakesOverAProgramEndsItsPrivileges) {
+    net::Limits limits = keyOfVolume(lab);
+    limits.squash = {1000, 100};
+    KeyedClient key(w, limits);
+    client::Edit edit;
+    edit.inode = w.put("/lab/f", World::bytes(kLong)).value().inode;
+    edit.pieces.push_back({5, Buffer::copyOf(std::string("patch"))});
+    ASSERT_TRUE(w.run(client::editFile(w.client, edit)));
+    ASSERT_TRUE(w.run(w.fs.chmod(edit.inode, 04755)));
+    ASSERT_TRUE(w.run(client::foldWindow(key.client, edit.inode, w.client.metadata.lastPolicyOf(lab), 0)));
+    EXPECT_EQ(stat("/lab/f").mode & 07777, 0755u);
+    ASSERT_TRUE(w.run(w.fs.chmod(edit.inode, 06755)));
+    ASSERT_TRUE(key.send(groupOf(edit.inode.shard()), shard::SetAttr{edit.inode, {}, 0, 0, {}, {}}));
+    EXPECT_EQ(stat("/lab/f").mode & 07777, 0755u);
+}
+
+TEST_F(Volumes, AConfinedKeyWritesTheFirstSpansOfASmallFileAnewWhenADiskHasMoved) {
+    KeyedClient key(w, keyOfVolume(lab));
+    client::Edit edit;
+    edit.inode = key.put("/f", "small").value().inode;
+    edit.append.push_back(Buffer::copyOf(World::bytes(kLong)));
+    w.transport.before = [this](const std::string& name) {
+        if (name != "EditContent" || w.transport.asked[name] > 1) return;
+        const auto used = [](const auto& disk) { return !disk.second.blocks.empty(); };
+        w.moveDisk(std::ranges::find_if(w.transport.disks, used)->first);
+    };
+    ASSERT_TRUE(w.run(client::editFile(key.client, edit)));
+    EXPECT_EQ(w.transport.asked["EditContent"], 2u);
+    EXPECT_TRUE(key.get("/f").value() == "small" + World::bytes(kLong));
+}
+
+TEST_F(Volumes, AConfinedKeyDoesNotLearnTheQuotaAboveItsVolume) {
+    const InodeId groups = mkdir("/groups");
+    Policy limited;
+    limited.quota_bytes = 12345;
+    limited.quota_root = groups;
+    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(groups, limited)));
+    const InodeId inner = newVolume(w, "/groups/inner");
+    KeyedClient key(w, keyOfVolume(inner));
+    EXPECT_EQ(w.run(key.client.metadata.getPolicy(inner)).value().resolved.quota_bytes, 0u);
+    EXPECT_FALSE(key.put("/f", std::string(20'000, 'x')));
 }
 
 TEST_F(Volumes, ReadingAndWritingOutliveTheRetirementOfTheClustersKey) {

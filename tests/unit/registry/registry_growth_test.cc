@@ -178,6 +178,15 @@ TEST_F(Growing, TheCoordinatorIsToldWhichShardsAreCrowded) {
     EXPECT_TRUE(calledLately().empty());
 }
 
+TEST_F(Growing, AddingShardsWaitsForServersThatHaveNotToldTheirLevel) {
+    store::Transaction rows(kv);
+    ClusterLevel::put(rows, {}, {kLevel, kLevel});
+    ASSERT_TRUE(kv.write(rows.writes()));
+    EXPECT_EQ(ask(AddShards{2, 4}).code(), Code::Busy);
+    ASSERT_TRUE(ask(Announce{first.id, first.incarnation, "", kLevel, kLevel, 0, {}}));
+    EXPECT_TRUE(ask(AddShards{2, 4}));
+}
+
 TEST_F(Growing, WhatCannotBeAddedIsRefused) {
     EXPECT_EQ(ask(AddShards{2, 2}).code(), Code::Invalid);
     EXPECT_EQ(ask(AddShards{2, kMostShards + 1}).code(), Code::Invalid);
