@@ -68,6 +68,19 @@ void Acl::changeGroup() {
     }
 }
 
+bool Acl::permits(u32 uid, u32 gid, u32 owner, u32 group, u32 wanted) const {
+    const auto has = [wanted](u32 bits) { return (bits & wanted) == wanted; };
+    if (uid == owner) return has(mode() >> 6);
+    const u32 mask = mode() >> 3;
+    std::optional<bool> by_group;
+    for (const Entry& entry : entries_) {
+        if (entry.tag == kUserTag && entry.id == uid) return has(entry.permissions & mask);
+        if ((entry.tag == kOwningGroupTag && gid == group) || (entry.tag == kGroupTag && entry.id == gid))
+            by_group = by_group.value_or(false) || has(entry.permissions & mask);
+    }
+    return by_group.value_or(has(mode()));
+}
+
 u32 Acl::modeWithoutList() const {
     const u32 mask = mode() >> 3 & 7;
     u32 group = mask, others = mode() & 7;

@@ -29,6 +29,8 @@ public:
     void setMode(u32 mode);
     // For a file that gets another owning group: neither the new group's members nor the old one's gain a right.
     void changeGroup();
+    // Whether a user with one group has all of the `wanted` bits: 4 to read, 2 to write, 1 to search.
+    bool permits(u32 uid, u32 gid, u32 owner, u32 group, u32 wanted) const;
     // The mode under which nobody but the owner has more rights without this list than with it.
     u32 modeWithoutList() const;
 

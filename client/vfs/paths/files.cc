@@ -174,9 +174,10 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
     commit.gid = options.owner.gid;
     commit.atime = options.atime.value_or(Wall{});
     commit.mtime = options.mtime.value_or(Wall{});
-    commit.xattrs = rowsOf(options.xattrs);
     for (;;) {
         CO_TRY(commit.content, co_await writer.finish());
+        if (options.describe) options.describe(commit.content.content, options.xattrs);
+        commit.xattrs = rowsOf(options.xattrs);
         commit.reservation = writer.reservation();
         commit.inode = writer.id().inode(InodeType::kFile);
         auto reply = co_await client_.metadata.commitFile(commit);

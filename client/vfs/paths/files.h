@@ -27,6 +27,8 @@ struct PutOptions {
     // In place of mode, owner and xattrs: what the shell's `>` does for this user. A new file inherits from its directory, and
     // one that replaces another keeps that one's owner, mode and extended attributes.
     std::optional<Creator> creator;
+    // Called when all bytes are written, to change the extended attributes. It is called again if the content gets another id.
+    std::function<void(ContentId, Xattrs&)> describe{};
 };
 struct Listed {
     std::string name;
