@@ -19,6 +19,7 @@ constexpr unsigned kLoopEntries = 128;
 struct Given {
     std::vector<std::string> registry;
     std::string registry_from, key; // "SKUA_REGISTRY", "/etc/skua/skua.conf"; the key's file
+    bool of_cluster = false;        // it is the cluster's key
 };
 
 struct Look {
@@ -66,6 +67,7 @@ Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
             look.hopeless = false;
         }
         if (!why.starts_with(address)) why = address + ": " + why;
+        if (look.refused && look.why.contains(why.substr(address.size(), kMaxWhy / 2))) continue; // All refuse for one reason.
         look.why += (look.why.empty() ? "" : "; ") + why.substr(0, kMaxWhy);
     }
     co_return Ok{};
@@ -74,8 +76,11 @@ Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
 Error noMap(const Given& given, const Look& look) {
     const std::string named = " (the address comes from " + given.registry_from + ")";
     if (look.refused)
-        return clusterError(Code::Denied, look.why + "; the key comes from " + given.key +
-                                              ". Name a key of this cluster with `key` in skua.conf, or with SKUA_KEY");
+        return clusterError(Code::Denied,
+                            look.why + "; the key comes from " + given.key +
+                                (given.of_cluster ? ". Copy the present cluster.key from a server"
+                                                  : ". Name a key of this cluster with `key` in skua.conf, or with SKUA_KEY; "
+                                                    "`skua admin key add` on a server makes one"));
     if (look.other_cluster)
         return clusterError(Code::Unavailable, look.why + ", to which the key " + given.key +
                                                    " belongs. Correct the address in " + given.registry_from +
@@ -122,6 +127,7 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
     TRY(client.reservation_s, config.seconds("reservation"));
     Given given;
     given.registry = client.registry;
+    given.of_cluster = !options.administrator.empty();
     given.registry_from = options.registry.empty() ? config.source("registry") : "--registry";
     TRY_OK(net::checkRegistry(options.registry, config));
     const char* const setting = options.administrator.empty() ? "key" : "cluster_key";

@@ -25,6 +25,7 @@
 #include "client/mounts/mount_table.h"
 #include "client/mounts/remount.h"
 #include "client/process.h"
+#include "client/tree/volumes.h"
 #include "client/vfs/commit/leaving.h"
 #include "core/async/signals.h"
 #include "core/base/config.h"
@@ -302,6 +303,8 @@ int serveMount(Settings& settings) {
         settings.mount.read_only = true;
         settings.mount.flags |= MS_RDONLY;
     }
+    if (auto there = (*process)->run(client::checkOwnVolume((*process)->client().metadata)); !there)
+        return fail(settings, there.error());
     Ring& ring = (*process)->ring();
     Signals signals(ring);
     (void)(*process)->loops().start(); // now, so that they are not pinned; the mount also works with fewer

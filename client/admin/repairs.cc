@@ -44,6 +44,10 @@ std::string inWords(u64 seconds) {
 
 Task<RepairReport> askRepairs(Client& client, std::vector<BlockServiceId> disks) {
     RepairReport found;
+    if (client.metadata.root() != kRoot) { // Shards would refuse a key of one volume, and log that.
+        found.known = found.complete = false;
+        co_return found;
+    }
     const std::function<Task<>(ShardId)> ask = [&](ShardId shard) { return askShard(client, shard, disks, found); };
     co_await forEachShard(client, ask);
     co_return found;

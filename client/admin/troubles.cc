@@ -37,10 +37,13 @@ Task<> askForPaces(Asking& asking, const registry::ServerRow server, u64 limit_n
 
 // Returns the servers that did not answer in time although the registry hears from them.
 Task<std::vector<registry::ServerRow>> askEach(Asking& asking, std::vector<registry::ServerRow> rows, u64 limit_ns) {
+    // Servers would refuse a key of one volume, and log that.
+    const bool may_ask = asking.process.client().metadata.root() == kRoot;
     TaskGroup asked;
     for (const auto& row : rows) {
         if (row.role == registry::ServerRole::kMount) continue;
         if (row.role == registry::ServerRole::kBlocks) {
+            if (!may_ask) continue;
             asked.spawn(ask<blocks::Troubles>(asking, asking.process.pool(), row, limit_ns));
             asked.spawn(askForPaces(asking, row, limit_ns));
         } else if (asking.servers) {

@@ -70,6 +70,18 @@ std::string realLocalPath(const std::string& text) {
     return named ? real / path.filename() : real;
 }
 
+// Keys with different limits may call different directories "/". 0: the key has none, or cannot be read.
+u64 limitsOfKey(const std::string& file) {
+    const auto key = net::Credentials::loadClient(file);
+    return key ? key->limits : 0;
+}
+
+// Whatever the environment of this command says.
+std::string keyFileIn(const Config& config) {
+    if (!config.stored("name").empty()) return config.file();
+    return std::filesystem::path(config.file()).parent_path() / config.stored("key");
+}
+
 } // namespace
 
 Result<ClusterPath> clusterPath(const std::string& text) {
@@ -98,11 +110,13 @@ Result<> useClusterOf(const ClusterPath& path, Settings& settings) {
     // The user's own configuration comes first, because the mount's key may be readable only by root.
     const auto own = Config::find(settings.config);
     const std::string cluster = theirs->stored("cluster");
-    const bool same = own && (own->file() == path.config || (!cluster.empty() && own->stored("cluster") == cluster));
+    const bool same = own && (own->file() == path.config || (!cluster.empty() && own->stored("cluster") == cluster)) &&
+                      limitsOfKey(own->path("key")) == limitsOfKey(keyFileIn(*theirs));
     if (!own && !settings.config.empty()) return own.error();
     if (!same && !settings.config.empty())
         return Error(Code::Invalid,
-                     fmt::format("{} is a mount of another cluster than {}; leave out --config", path.point, settings.config));
+                     fmt::format("{} is a mount of another cluster than {}, or of a key with other limits; leave out --config",
+                                 path.point, settings.config));
     if (!same) settings.config = path.config;
     if (!same || own->get("registry") != own->stored("registry"))
         for (const char* variable : {"SKUA_REGISTRY", "SKUA_KEY", "SKUA_CLUSTER", "SKUA_CLUSTER_KEY"}) ::unsetenv(variable);

@@ -89,6 +89,13 @@ Task<Result<>> removeVolume(Metadata& metadata, std::string path) {
     co_return Ok{};
 }
 
+Task<Result<>> checkOwnVolume(Metadata& metadata) {
+    if (metadata.root() == kRoot) co_return Ok{};
+    const auto top = co_await metadata.getAttr(metadata.root());
+    if (top ? top->nlink > 0 : top.code() != Code::NotFound) co_return Ok{};
+    co_return Error(Code::Stale, "the volume of the key '" + metadata.limits()->key + "' was removed");
+}
+
 Task<Result<InodeId>> volumeAt(Metadata& metadata, std::string path) {
     CO_TRY(const Place place, co_await resolveExisting(metadata, path, Follow::kLast));
     const InodeId top = place.attributes->inode;

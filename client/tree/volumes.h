@@ -29,5 +29,7 @@ struct Volume {
 };
 // In the order of their paths.
 Task<Result<std::vector<Volume>>> listVolumes(Client& client);
+// Stale: the client's key is confined to a volume that was removed.
+Task<Result<>> checkOwnVolume(Metadata& metadata);
 
 } // namespace skua::client

@@ -104,9 +104,10 @@ Result<Config> Config::loadSettings(const std::string& path) {
 
 bool Config::isSetting(const std::string& key) { return std::ranges::count(settingNames(), key) > 0; }
 
+// Also if the file is cut off in its secret, which must not be printed as the name of a missing file.
 bool Config::hasOwnKey() const {
     const std::string key = stored("key");
-    return key.size() == 64 && key.find_first_not_of("0123456789abcdefABCDEF") == key.npos && values_.contains("name");
+    return key.find_first_not_of("0123456789abcdefABCDEF") == key.npos && values_.contains("name") && values_.contains("version");
 }
 
 std::vector<std::string> Config::warnings() const {

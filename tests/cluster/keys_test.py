@@ -64,7 +64,11 @@ def a_mount_goes_on_with_the_new_version_of_its_key():
         first = client_of(c, shutil.copy(lab.env["SKUA_CONFIG"], f"{c.scratch}/first.conf"))
         point = lab.another_mount()
         rotate(c, lab, "lab-1")
+        assert "--force" in refusal(c, "admin", "key", "rotate", "lab-1")
         first.skua("put", "/f", input=b"the old version lasts a day")
+        write(first.env["SKUA_CONFIG"] + ".cut", read(first.env["SKUA_CONFIG"]).partition(b"\nlimits")[0][:-9])
+        os.chmod(first.env["SKUA_CONFIG"] + ".cut", 0o600)
+        assert "64 hex digits" in refusal(client_of(c, first.env["SKUA_CONFIG"] + ".cut"), "ls", "/")
         with open(f"{point}/long", "wb", buffering=0) as f:
             f.write(LARGE)
             rotate(c, lab, "lab-1", "--keep", "0")

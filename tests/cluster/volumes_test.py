@@ -9,7 +9,7 @@ import sys
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from harness import Cluster, Skip, main, promise, run, wait_for
-from keyed import errno_of, read, refusal, with_key, write
+from keyed import audit_lines, errno_of, read, refusal, with_key, write
 
 LARGE = os.urandom(3_000_000)
 
@@ -41,7 +41,10 @@ def a_confined_key_sees_its_volume_as_the_root_and_nothing_else():
             refusal(lab, "cat", path)
         for command in (("admin", "fsck"), ("volume", "list"), ("volume", "create", "/mine"), ("admin", "key", "list")):
             assert "key" in refusal(lab, *command)
+        refusals = len(audit_lines(c))
         assert "office" not in lab.status_text()
+        lab.skua("top", "--once")
+        assert len(audit_lines(c)) == refusals
         assert is_clean(c)
 
 
@@ -99,6 +102,28 @@ def a_missing_right_is_named_with_the_key():
         point = reader.another_mount()
         assert read(f"{point}/f") == LARGE
         assert errno_of(write, f"{point}/g") == errno.EROFS
+
+
+@promise
+def a_path_on_the_mount_of_a_volume_means_the_file_in_that_volume():
+    with Cluster(disks=1, shards=1) as c:
+        for name in ("lab", "office"):
+            c.skua("volume", "create", f"/{name}")
+        lab, office = with_key(c, "lab-1", "--volume", "/lab"), with_key(c, "office-1", "--volume", "/office")
+        point = lab.another_mount()
+        for client in (c, office, lab):
+            client.skua("put", "/f", input=b"old")
+            client.skua("put", "/f", input=b"new")
+        for client in (c, office):
+            client.skua("undelete", "--number", 1, f"{point}/f")
+            assert client.skua("cat", "/f").stdout == b"new"
+            assert lab.skua("cat", "/f").stdout == (b"old" if client is c else b"new")
+        assert "other limits" in refusal(c, "versions", "--config", office.env["SKUA_CONFIG"], f"{point}/f")
+        assert "already mounted" in refusal(office, "mount", point)
+        c.skua("rm", "/office/f")
+        c.skua("volume", "remove", "/office")
+        os.mkdir(f"{c.scratch}/gone")
+        assert "'office-1' was removed" in refusal(office, "mount", f"{c.scratch}/gone")
 
 
 @promise

@@ -1,6 +1,7 @@
 // Fills the cluster of SKUA_CONFIG with volumes, and with keys that are confined to them, for tests/bench/keys.py.
 //
 //   many_keys VOLUMES KEYS
+#include <fmt/format.h>
 #include <cstdio>
 #include <cstdlib>
 #include "client/admin/keys.h"

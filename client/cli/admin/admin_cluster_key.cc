@@ -45,6 +45,14 @@ std::string troubleOf(const admin::ServerKeys& server, const net::Generation& wa
                                         : server.told->trouble;
 }
 
+void printOldUsers(const std::vector<admin::ServerKeys>& servers, u16 generation) {
+    for (const net::KeyUser& user : admin::usersOf(servers))
+        if (user.generation < generation)
+            print(fmt::format(
+                "'{}' at {} is connected with generation {}; without that, it goes on only if its file has the new key\n",
+                user.name, user.host, user.generation));
+}
+
 Task<Result<>> makeNext(KeyWork& work) {
     if (oldOneWorks(work)) co_return refusal("the last rotation is not finished; `skua admin cluster-key retire` finishes it");
     const net::Generation present = work.keys.inUse();
@@ -93,6 +101,9 @@ Task<Result<>> retireOld(KeyWork& work, bool force) {
         co_return refusal("these keys would stop working: " + some(names) + ". Rotate or revoke them, or use --force");
     if (!work.list.settings.secure && !force)
         co_return refusal("all unnamed keys would stop working. Run `skua admin secure` first, or use --force");
+    const net::AskAboutKeys ask{{}, false, true};
+    const auto servers = co_await admin::askAboutKeys(work.client, work.pool, ask);
+    printOldUsers(servers, present);
     const registry::RaiseKeySettings request{{.oldest = present}};
     CO_TRY(const net::KeyVersion version, co_await admin::changeKeys(work.client, request));
     std::vector<net::Generation> kept = work.keys.file().generations;
@@ -116,9 +127,7 @@ Task<Result<>> printRotation(KeyWork& work) {
         if (const std::string why = troubleOf(server, newest); !why.empty()) print(fmt::format("{}: {}\n", server.name, why));
     if (const auto names = outdatedKeys(work, settings.generation); !names.empty())
         print("keys to rotate: " + some(names) + "\n");
-    for (const net::KeyUser& user : admin::usersOf(servers))
-        if (user.generation < settings.generation)
-            print(fmt::format("'{}' at {} is connected with a key of generation {}\n", user.name, user.host, user.generation));
+    printOldUsers(servers, settings.generation);
     if (newest.number() > settings.generation)
         print(fmt::format("generation {} waits for `skua admin cluster-key use`\n", newest.number()));
     co_return Ok{};

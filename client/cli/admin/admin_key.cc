@@ -15,7 +15,7 @@ namespace {
 struct KeyOptions {
     std::string name, volume, squash, expires, keep = "1d", output;
     std::vector<std::string> rights, names;
-    bool read_only = false, clear = false, all = false;
+    bool read_only = false, clear = false, all = false, force = false;
 };
 
 Result<u64> durationOf(const char* option, const std::string& text) {
@@ -129,12 +129,16 @@ Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Flags& flags) 
     return rotate;
 }
 
-Task<Result<>> rotateKey(KeyWork& work, std::string output, registry::RotateKey request) {
-    CO_TRY_OK(checkOutput(output, request.name));
-    CO_TRY_OK(admin::keyNamed(work.list, request.name));
+Task<Result<>> rotateKey(KeyWork& work, KeyOptions o, registry::RotateKey request) {
+    CO_TRY_OK(checkOutput(o.output, request.name));
+    CO_TRY(const net::KeyRow key, admin::keyNamed(work.list, request.name));
+    if (key.previous != 0 && !key.ended() && request.keep_ns != 0 && !o.force)
+        co_return Error(Code::Conflict, fmt::format("the version before the last rotation works until {}, and would end now; "
+                                                    "`skua admin key show {}` prints the newest one, or use --force",
+                                                    humanTime(key.previous_until), request.name));
     request.secret = admin::newSecret(work.keys);
     CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
-    CO_TRY_OK(co_await announce(work, changed, output));
+    CO_TRY_OK(co_await announce(work, changed, o.output));
     if (request.keep_ns != 0) co_return Ok{};
     co_return co_await confirmAtServers(work, changed.version, "the old version of the key has ended");
 }
@@ -143,7 +147,10 @@ Task<Result<>> revokeKey(KeyWork& work, std::string name) {
     CO_TRY_OK(admin::keyNamed(work.list, name));
     const registry::RevokeKey request{name};
     CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
-    const std::string done = "the key '" + name + "' is revoked";
+    const std::string done = "the key '" + name + "' is revoked", own_file = work.config.path("key");
+    if (const auto own = net::Credentials::loadClient(own_file); own && own->name == name && net::isNamed(own->version))
+        (void)fail(fmt::format("warning: this machine uses that key; `skua admin key add {} --rights all -o {}` makes a new one",
+                               name, shellQuoted(own_file)));
     CO_TRY_OK(co_await confirmAtServers(work, changed.version, done));
     print(done + ", and all servers have closed its connections\n");
     co_return Ok{};
@@ -187,11 +194,12 @@ void addKeyRotate(Commands& all) {
                        "skua admin key rotate lab-1 > lab-1.conf", [&all, o] {
                            const auto request = rotationOf(*o, all.chosen());
                            if (!request) return usage(request.error().detail);
-                           return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, o->output, *request); });
+                           return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, *o, *request); });
                        });
     nameAndOutput(f, *o);
     f.option("--keep", o->keep, "The present version works for this time; 0: it ends at once");
     f.option("--expires", o->expires, "The key ends after this time from now, or `never` (default: as before)");
+    f.flag("--force", o->force, "Also if that ends the version before the last rotation, which still works");
     f.note("A running mount reads its key file again when the old version ends, so replace that file before.");
 }
 

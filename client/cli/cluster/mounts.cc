@@ -180,6 +180,11 @@ Result<> mountNow(const std::string& config, const std::string& wanted, const st
         if (keeper.running(name) && mountedType(point).starts_with("fuse.skua")) {
             if (stat(point.c_str(), &st) == 0) { // the same again
                 const std::string command = readWhole(keeper.path("run/" + name + ".cmd"));
+                const auto words = keeper.commandOf(name);
+                const std::string used = words ? valueAfter(*words, "--config") : "";
+                if (!used.empty() && !config.empty() && !fs::equivalent(used, config, ec))
+                    return Error(Code::Exists, fmt::format("{} is already mounted with {}; `skua umount {}` unmounts it", point,
+                                                           used, shellQuoted(point)));
                 if (!std::ranges::all_of(options, [&](const std::string& o) { return command.contains("\n" + o + "\n"); }))
                     (void)fail(
                         fmt::format("{} is already mounted, and keeps its options; unmount it first to change them", point));

@@ -42,7 +42,7 @@ std::vector<std::string> linesOf(const Json& now, const admin::RepairReport& rep
     if (!now["requests_per_s"].is_null()) first += fmt::format(", {} metadata requests/s", now["requests_per_s"].get<u64>());
     lines.push_back(first);
     lines.push_back(fmt::format("space: {} of {} used, {} free", bytes("used"), bytes("capacity"), bytes("free")));
-    std::string repair = repairs.known ? repairs.text() : "repair: not every shard answers\n";
+    std::string repair = repairs.known ? repairs.text() : "repair: not every shard answers, or the key reaches only one volume\n";
     if (repair.empty()) repair = "repair: nothing to do\n";
     for (std::size_t at = 0, end; (end = repair.find('\n', at)) != repair.npos; at = end + 1)
         lines.push_back(repair.substr(at, end - at));

@@ -1,4 +1,5 @@
 // A modified client with a confined key sends every request, with the ids and names of other volumes, and achieves nothing.
+#include <fmt/format.h>
 #include "blocks/access.h"
 #include "core/wire/print.h"
 #include "tests/common/any_request.h"
