@@ -292,13 +292,12 @@ Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble
     out["backup"] = nullptr; // not known
     if (all_led) out["backup"] = co_await askLastBackup(client);
     out["secure"] = nullptr;
-    if (shards.space && upgrade.levels && upgrade.levels->ready >= levelFor(Feature::kVolumes)) {
+    if (shards.space && upgrade.levels) { // A new cluster can be secure before it has its level.
+        const bool has_keys = upgrade.levels->ready >= levelFor(Feature::kVolumes);
         const registry::GetOwnKey ask;
         const auto own = co_await client.metadata.caller().query(kRegistryGroup, ask);
-        if (own) out["secure"] = own->settings.secure;
-        if (own && !confined) report.keys = co_await warningAboutKeys(client, own->settings.secure);
-    } else if (shards.space && upgrade.levels) {
-        out["secure"] = false;
+        if (own || !has_keys) out["secure"] = own && own->settings.secure;
+        if (own && has_keys && !confined) report.keys = co_await warningAboutKeys(client, own->settings.secure);
     }
     out["level"] = upgrade.levels ? nlohmann::json(levels.level) : nlohmann::json(); // null: not known
     if (upgrade.levels && levels.under_way) out["upgrade"] = {{"state", levels.headline}, {"waits", levels.waits}};
