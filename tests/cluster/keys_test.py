@@ -100,10 +100,9 @@ def a_cluster_stays_secure_when_an_older_backup_is_restored():
         lose_all_metadata(c)
         c.cluster("start", *metadata_servers(c), *(f"blocks-{n}" for n in range(6)))
         c.skua("admin", "restore", f"{c.scratch}/backup", timeout=180)
+        wait_for(lambda: c.skua("cat", "/f", check=False).stdout == LARGE, 45, "the file")
         write(f"{c.dir}/local.key", unnamed)
         assert "named key" in refusal(c, "ls", "/")
-        c.skua("admin", "key", "add", "client", "--rights", "all", "-o", f"{c.dir}/local.key")
-        wait_for(lambda: c.skua("cat", "/f", check=False).stdout == LARGE, 45, "the file")
 
 
 @promise

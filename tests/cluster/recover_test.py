@@ -111,8 +111,8 @@ def a_recovery_of_the_registry_that_was_interrupted_is_said_again_and_ends_as_if
         gone = ("registry-0", "registry-2")
         for name in gone:
             c.kill(name)
-        # It goes on alone, and who said so ends before the others are shut out: it has no key for that.
-        env, c.env = c.env, {**c.env, "SKUA_KEY": c.dir + "/none"}
+        # It goes on alone, and the command ends before the others are shut out: only that step reads this setting.
+        env, c.env = c.env, {**c.env, "SKUA_RESERVATION": "invalid"}
         half = c.skua("admin", "recover-group", "registry", "--keep", "registry-1", check=False, timeout=60)
         c.env = env
         assert half.returncode == 1, half

@@ -136,6 +136,7 @@ def two_confined_mounts_share_files_locks_and_leases():
         for n in range(20):
             with open(f"{one}/a/b/{n}", "wb") as f:
                 f.write(LARGE[:n * 20_000])
+        write(f"{one}/a/b/last")     # Its fsync waits for the files that were closed before.
         assert all(read(f"{other}/a/b/{n}") == LARGE[:n * 20_000] for n in range(20))
         write(f"{other}/edited", LARGE)
         with open(f"{one}/edited", "r+b") as mine, open(f"{other}/edited", "rb") as theirs:
