@@ -67,24 +67,29 @@ sources = $(sort $(filter-out %/main.cc,$(shell find $(1) -name '*.cc')))
 $(foreach l,core raft registry shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
 LIB_cli    := $(call sources,client/cli)
 LIB_client := $(filter-out $(LIB_cli),$(call sources,client))
+LIB_s3protocol := $(call sources,s3/protocol)
+LIB_s3     := $(filter-out $(LIB_s3protocol),$(call sources,s3))
 LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
 LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
-LIBRARIES := core raft registry shard cdc blocks client cli fuse
+LIBRARIES := core raft registry shard cdc blocks client cli fuse s3protocol s3
 
-PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse
+PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse skua-s3
 USES_skua          := cli client core
 USES_skua-registry := registry raft core
 USES_skua-cdc      := cdc raft core
 USES_skua-shard    := shard raft core
 USES_skua-blocks   := blocks core
 USES_skua-fuse     := fuse client core
+USES_skua-s3       := s3 s3protocol client core
 MAIN_skua          := client/cli/main.cc
 MAIN_skua-registry := registry/main.cc
 MAIN_skua-cdc      := cdc/main.cc
 MAIN_skua-shard    := shard/main.cc
 MAIN_skua-blocks   := blocks/main.cc
 MAIN_skua-fuse     := fuse/main.cc
+MAIN_skua-s3       := s3/main.cc
 LIBS_skua-fuse     := -lfuse3
+LIBS_skua-s3       := -lpugixml
 
 BINARIES := $(foreach p,$(PROGRAMS),$(if $(wildcard $(MAIN_$(p))),$(O)/$(p)))
 

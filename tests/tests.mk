@@ -18,14 +18,14 @@ $(TEST_SUPPORT): $(call objects,$(wildcard tests/unit/support/*.cc))
 SIM := $(if $(wildcard tests/sim/main.cc),$(O)/tests/skua-sim)
 TOOLS := $(patsubst tests/tools/%.cc,$(O)/tests/%,$(wildcard tests/tools/*.cc))
 SCALE := $(O)/tests/skua-scale
-ALL_LIBS := $(foreach l,fuse cli client blocks shard cdc registry raft core,$(O)/lib$(l).a)
+ALL_LIBS := $(foreach l,s3 s3protocol fuse cli client blocks shard cdc registry raft core,$(O)/lib$(l).a)
 SUITES ?=
 
 $(UNIT_TESTS): $(TEST_SUPPORT) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) $(TEST_SUPPORT) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group -lfuse3 -lgtest -lgtest_main $(LIBS)
-$(O)/tests/skua-sim: $(call libraryObjects,sim) $(filter-out %/libfuse.a %/libcli.a,$(ALL_LIBS))
+	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) $(TEST_SUPPORT) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group -lfuse3 -lpugixml -lgtest -lgtest_main $(LIBS)
+$(O)/tests/skua-sim: $(call libraryObjects,sim) $(filter-out %/libs3.a %/libs3protocol.a %/libfuse.a %/libcli.a,$(ALL_LIBS))
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
 	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(LIBS)
@@ -41,14 +41,14 @@ $(O)/tests/%: $(O)/obj/tests/tools/%.o $(ALL_LIBS)
 # Fuzz targets are a flavour of their own: everything they link is instrumented.
 FUZZ_O := build/fuzz
 FUZZ_TARGETS := $(patsubst tests/fuzz/%.cc,%,$(wildcard tests/fuzz/*_fuzz.cc))
-FUZZ_LIBS := $(foreach l,blocks shard cdc registry raft core,$(FUZZ_O)/lib$(l).a)
+FUZZ_LIBS := $(foreach l,s3protocol blocks shard cdc registry raft core,$(FUZZ_O)/lib$(l).a)
 FUZZ_FLAGS := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSKUA_SANITIZED -O1
 ifeq ($(O),$(FUZZ_O))
 fuzz-binaries: $(foreach t,$(FUZZ_TARGETS),$(O)/tests/fuzz/$(t))
 $(O)/tests/fuzz/%: $(O)/obj/tests/fuzz/%.o $(FUZZ_LIBS)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) -fuse-ld=lld-19 -fsanitize=fuzzer,address,undefined -o $@ $< -Wl,--start-group $(FUZZ_LIBS) -Wl,--end-group $(LIBS_CORE)
+	$(Q)$(CXX) -fuse-ld=lld-19 -fsanitize=fuzzer,address,undefined -o $@ $< -Wl,--start-group $(FUZZ_LIBS) -Wl,--end-group -lpugixml $(LIBS_CORE)
 else
 fuzz-binaries:
 	+@$(MAKE) --no-print-directory O=$(FUZZ_O) CXX=clang++-19 EXTRA='$(FUZZ_FLAGS)' fuzz-binaries

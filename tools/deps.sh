@@ -5,10 +5,10 @@
 set -eu
 packages="make git pkg-config python3 clang-19 lld-19 clang-format-19 clang-tidy-19 libclang-rt-19-dev llvm-19 librocksdb-dev liburing-dev
 libfuse3-dev fuse3 libisal-dev libssl-dev libxxhash-dev nlohmann-json3-dev libspdlog-dev libfmt-dev libcli11-dev libgtest-dev
-libbenchmark-dev librapidcheck-dev libjemalloc-dev libcpp-httplib-dev ccache spin fio sqlite3 rsync attr acl psmisc zstd
+libbenchmark-dev librapidcheck-dev libjemalloc-dev libcpp-httplib-dev libboost-dev libpugixml-dev ccache spin fio sqlite3 rsync attr acl psmisc zstd
 dpkg-dev mmdebstrap systemd-container mypy python3-pip"
 # The libraries are PostgreSQL's.
-test_packages="gcc libc6-dev iproute2 e2fsprogs procps chromium libpq5 libreadline8 libxml2 libicu72 tzdata"
+test_packages="gcc libc6-dev iproute2 e2fsprogs procps chromium libpq5 libreadline8 libxml2 libicu72 tzdata rclone openssl"
 stamp="build/.deps-ok"
 here=$(cksum < "$0")
 if [ "${1:-}" = --quick ] && [ -f "$stamp" ] && [ "$(cat "$stamp")" = "$here" ]; then exit 0; fi
@@ -51,6 +51,11 @@ if [ -z "$(apt-get indextargets 'Created-By: Packages')" ]; then
 fi
 if ! ls /usr/lib/postgresql/*/bin/pgbench >/dev/null 2>&1 && [ ! -d build/postgresql ]; then
     unpack_postgresql || echo "PostgreSQL could not be fetched, so its tests will be skipped" >&2
+fi
+# Debian 12's boto3 is too old to send checksums in trailers.
+if [ ! -d build/s3-clients/boto3 ]; then
+    /usr/bin/python3 -m pip install --quiet --root-user-action=ignore --target build/s3-clients boto3==1.45.8 botocore==1.45.8 ||
+        echo "boto3 could not be installed with pip, so the tests of the S3 gateway will be skipped" >&2
 fi
 # Debian 12 has no ruff.
 if [ ! -x build/tools/bin/ruff ]; then

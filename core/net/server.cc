@@ -6,6 +6,7 @@
 #include "core/base/log.h"
 #include "core/net/address.h"
 #include "core/net/gate.h"
+#include "core/net/listen.h"
 #include "core/net/tls.h"
 #include "core/wire/print.h"
 
@@ -80,23 +81,10 @@ Server::~Server() {
 Result<> Server::listen(const std::vector<std::string>& addresses) {
     if (credentials_.demandsTls()) TRY_OK(Tls::make(Tls::Side::kServer, credentials_.key)); // Else it could serve nobody.
     for (const auto& text : addresses) {
-        TRY(SocketAddress at, resolveAddress(Address{text}));
-        const int fd = ::socket(at.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
-        if (fd < 0) return kernelError(-errno, "socket for " + text);
-        const int one = 1;
-        setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
-        if (::bind(fd, at.get(), at.size) != 0 || ::listen(fd, 1024) != 0) {
-            const int e = errno;
-            ::close(fd);
-            if (e == EADDRINUSE)
-                return Error(Code::Exists, "address " + text + " is in use by another process; choose another port, or port 0");
-            return kernelError(-e, "cannot listen on " + text);
-        }
-        at.size = sizeof at.storage;
-        CHECK(::getsockname(fd, at.get(), &at.size) == 0);
-        addresses_.push_back(at.text());
-        listening_.push_back(fd);
-        tasks_.spawn(acceptLoop(fd));
+        TRY(const Listening port, listenOn(text));
+        addresses_.push_back(port.address.text());
+        listening_.push_back(port.fd);
+        tasks_.spawn(acceptLoop(port.fd));
     }
     if (credentials_.demandsTls()) log::info("accepts only encrypted connections");
     return Ok{};

@@ -4,7 +4,7 @@
 set -eu
 build=$1 to=$2
 here=$(cd "$(dirname "$0")/../.." && pwd)
-daemons="skua-registry skua-cdc skua-shard skua-blocks skua-fuse"
+daemons="skua-registry skua-cdc skua-shard skua-blocks skua-fuse skua-s3"
 made=$(mktemp -d)
 trap 'rm -rf "$made"' EXIT
 

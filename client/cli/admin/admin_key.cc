@@ -15,7 +15,7 @@ namespace {
 struct KeyOptions {
     std::string name, volume, squash, expires, keep = "1d", output;
     std::vector<std::string> rights, names;
-    bool read_only = false, clear = false, all = false, force = false;
+    bool read_only = false, clear = false, all = false, force = false, s3 = false;
 };
 
 Result<u64> durationOf(const char* option, const std::string& text) {
@@ -76,6 +76,12 @@ Result<> checkOutput(const std::string& path, const std::string& name) {
     return Error(fromErrno(errno), folder);
 }
 
+void printSecret(const std::string& text) {
+    if (struct stat st{}; ::fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode))
+        (void)::fchmod(STDOUT_FILENO, durable::kPrivate);
+    print(text);
+}
+
 // One file is both the configuration and the key.
 Result<> giveOut(KeyWork& work, const net::KeyRow& key, const std::string& output) {
     TRY(const net::Credentials credentials, admin::credentialsOf(work.keys, key));
@@ -85,9 +91,7 @@ Result<> giveOut(KeyWork& work, const net::KeyRow& key, const std::string& outpu
         "registry = {}\n{}",
         fmt::join(registry, ", "), credentials.clientText());
     if (!output.empty()) return replaceSecret(output, text);
-    if (struct stat st{}; ::fstat(STDOUT_FILENO, &st) == 0 && S_ISREG(st.st_mode))
-        (void)::fchmod(STDOUT_FILENO, durable::kPrivate);
-    print(text);
+    printSecret(text);
     return Ok{};
 }
 
@@ -117,7 +121,10 @@ Task<Result<>> showKey(KeyWork& work, KeyOptions o) {
     CO_TRY_OK(checkOutput(o.output, o.name));
     CO_TRY(const net::KeyRow key, admin::keyNamed(work.list, o.name));
     if (key.ended()) co_return Error(Code::Conflict, "the key '" + o.name + "' is revoked or has expired");
-    co_return giveOut(work, key, o.output);
+    if (!o.s3) co_return giveOut(work, key, o.output);
+    CO_TRY(const std::string lines, s3Variables(work, key));
+    printSecret(lines);
+    co_return Ok{};
 }
 
 Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Flags& flags) {
@@ -209,9 +216,13 @@ void addAdminKey(Commands& all) {
     auto o = std::make_shared<KeyOptions>();
     addKeyAdd(all);
     addAdminKeyList(all);
-    nameAndOutput(all.add("admin key show", "Prints the file of a key again", "skua admin key show lab-1 > lab-1.conf",
-                          [&all, o] { return withKeyList(all.settings, [&](KeyWork& work) { return showKey(work, *o); }); }),
-                  *o);
+    Flags& show =
+        all.add("admin key show", "Prints the file of a key again", "skua admin key show lab-1 > lab-1.conf", [&all, o] {
+            if (o->s3 && !o->output.empty()) return usage("--s3 and --output exclude each other; use > FILE");
+            return withKeyList(all.settings, [&](KeyWork& work) { return showKey(work, *o); });
+        });
+    nameAndOutput(show, *o);
+    show.flag("--s3", o->s3, "Print the key's variables for S3 clients instead");
     addKeyRotate(all);
     Flags& revoke =
         all.add("admin key revoke", "Ends a key, and closes its connections", "skua admin key revoke lab-1",

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <filesystem>
+#include "client/admin/s3_secret.h"
 #include "core/base/durable.h"
 
 namespace skua::cli {
@@ -34,6 +35,12 @@ Task<Result<>> confirmAtServers(KeyWork& work, net::KeyVersion version, std::str
     late.detail =
         fmt::format("{}, but these servers have not confirmed it: {}. They follow when they reach the registry", done, missing);
     co_return late;
+}
+
+Result<std::string> s3Variables(const KeyWork& work, const net::KeyRow& key) {
+    TRY_OK(admin::credentialsOf(work.keys, key));
+    return fmt::format("export AWS_ACCESS_KEY_ID={}\nexport AWS_SECRET_ACCESS_KEY={}\nexport AWS_DEFAULT_REGION=us-east-1\n",
+                       key.name(), admin::s3SecretOf(*work.keys.find(key.generation), key.name(), key.version));
 }
 
 Result<> replaceSecret(const std::string& path, const std::string& text) {

@@ -19,6 +19,8 @@ int withKeyList(const Settings& settings, const std::function<Task<Result<>>(Key
 // Waits until the servers have this version of the list. The error names those that have not confirmed, after `done`, which says
 // what has happened nevertheless.
 Task<Result<>> confirmAtServers(KeyWork& work, net::KeyVersion version, std::string done);
+// Lines for a shell, which set the variables of the AWS tools to this key.
+Result<std::string> s3Variables(const KeyWork& work, const net::KeyRow& key);
 // Mode 600. A file that is replaced keeps its owner, and a link to it stays a link.
 Result<> replaceSecret(const std::string& path, const std::string& text);
 

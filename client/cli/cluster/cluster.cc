@@ -15,6 +15,7 @@
 #include "client/cli/cluster/cluster_disks.h"
 #include "client/cli/cluster/cluster_folder.h"
 #include "client/cli/cluster/cluster_options.h"
+#include "client/cli/cluster/gateway.h"
 #include "client/cli/cluster/mounts.h"
 #include "client/mounts/driver_link.h"
 #include "core/base/config.h"
@@ -131,7 +132,7 @@ int clusterStart(LocalCluster& cluster, const std::vector<std::string>& names) {
         std::error_code ec;
         const std::uintmax_t logged = std::filesystem::file_size(cluster.logPath(name), ec);
         auto one = startOne(cluster, name, kWatchMs - std::min<u64>(kWatchMs, static_cast<u64>(passed.count())));
-        if (one && !one->already && !name.starts_with("blocks-") && !name.starts_with("mount"))
+        if (one && !one->already && !name.starts_with("blocks-") && !name.starts_with("mount") && name != kGateway)
             one = startedForGood(cluster, name, ec ? 0 : static_cast<std::streamoff>(logged));
         if (one) print(name + (one->already ? "  already running" : "  started") + "  pid " + std::to_string(one->pid) + "\n");
         else code = fail(one.error().detail);
@@ -160,7 +161,7 @@ int clusterDown(LocalCluster& cluster, const std::string& dir, bool force) {
         if (!cluster.gone(m.name)) outliving.insert(m.name);
     // Those who write first, those who answer them last.
     std::size_t servers = 0;
-    for (const char* kind : {"mount", "blocks-", "shard-", "cdc-", "registry-"}) {
+    for (const char* kind : {"s3-", "mount", "blocks-", "shard-", "cdc-", "registry-"}) {
         std::vector<std::string> some;
         for (const auto& name : cluster.names())
             if (name.starts_with(kind) && !cluster.gone(name)) some.push_back(name);
@@ -211,6 +212,7 @@ void addCluster(Commands& all) {
                    "dead_domains_per_hour=2, reservation=1h, log_level=debug");
         f.repeated("--disk", o->disk, "Use this folder as a disk, instead of one in --dir");
         f.option("--mount", o->mount, "Also mount the file system on this directory");
+        f.flag("--s3", o->s3, "Also start an S3 gateway, from now on, and print the variables for the AWS tools");
     }
     {
         auto o = std::make_shared<AddDiskOptions>();

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include <optional>
+#include "client/cli/cluster/gateway.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
@@ -156,7 +157,7 @@ Result<> moveIn(LocalCluster& cluster, const std::vector<std::string>& disks) {
     }
     for (const LocalProcess& c : changes) {
         const auto pid = cluster.pidOf(c.name);
-        if (!pid || c.name.starts_with("mount") || holdsOurs(c.command)) continue;
+        if (!pid || c.name.starts_with("mount") || (c.name == kGateway && !copy) || holdsOurs(c.command)) continue;
         if (!copy)
             return Error(
                 Code::Busy,

@@ -13,7 +13,7 @@ struct UpOptions {
     std::string dir, mount;
     std::vector<std::string> set, disk;
     u64 disks = 8, shards = 8, replicas = 3;
-    bool disks_given = false, shards_given = false, replicas_given = false;
+    bool s3 = false, disks_given = false, shards_given = false, replicas_given = false;
 };
 int clusterUp(UpOptions options);
 

@@ -10,6 +10,7 @@
 #include "client/admin/startup.h"
 #include "client/cli/cluster/cluster_disks.h"
 #include "client/cli/cluster/cluster_folder.h"
+#include "client/cli/cluster/gateway.h"
 #include "client/cli/cluster/mounts.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
@@ -238,7 +239,7 @@ int clusterUp(UpOptions o) {
                 return owned ? kFine : fail(owned.error());
             }
             for (const auto& name : cluster.names())
-                if (!name.starts_with("mount") && !cluster.running(name))
+                if (!name.starts_with("mount") && name != kGateway && !cluster.running(name))
                     return fail(name + " has ended: " + cluster.lastLogLine(name));
             if (i % 20 == 19 && missing != said) saySlowly("waiting for " + (said = missing));
             std::this_thread::sleep_for(std::chrono::milliseconds(50));
@@ -252,6 +253,8 @@ int clusterUp(UpOptions o) {
     if (served != kFine) return served;
     if (!o.mount.empty())
         if (auto mounted = mountNow(config, o.mount, {}); !mounted) return fail(mounted.error().detail);
+    const auto for_s3 = o.s3 || cluster.commandOf(kGateway) ? startGateway(cluster) : std::string();
+    if (!for_s3) return kFailed;
     print(fmt::format("the cluster works: {} disks, in {}\n", o.disks, cluster.dir()));
     const bool usual = cluster.dir() == defaultClusterFolder();
     const std::string with = usual ? "" : " --dir " + shellQuoted(cluster.dir());
@@ -260,6 +263,7 @@ int clusterUp(UpOptions o) {
           (o.mount.empty() ? std::string("  mkdir -p ~/skua && skua mount ~/skua\n")
                            : "  ls -l " + shellQuoted(absolutePoint(o.mount)) + "    # mounted there\n") +
           "  skua cluster down" + with + "\n");
+    if (o.s3) print("for S3 clients:\n" + *for_s3);
     return kFine;
 }
 

@@ -1,0 +1,99 @@
+// Buckets are the directories at the top of the key's volume.
+#include "s3/ops/payload.h"
+#include "s3/protocol/text.h"
+
+namespace skua::s3 {
+
+namespace {
+
+constexpr u64 kMostBucketsInPage = 10'000;
+
+Task<Outcome<Attributes>> bucketOf(Call& call) {
+    const std::vector<std::string> none;
+    CO_TRY(const Trail trail, co_await call.tree.follow(call.request.bucket, none));
+    co_return trail.last();
+}
+
+// The first `most` after `after`, with the times when they were made.
+Task<Outcome<std::map<std::string, Wall>>> firstBuckets(Tree& tree, std::string prefix, std::string after, u64 most) {
+    CO_TRY(const Attributes top, co_await tree.root());
+    CO_TRY_OK(co_await tree.need(top, kMayRead));
+    std::map<std::string, Wall> first;
+    for (u64 cookie = 0;;) {
+        CO_TRY(const auto some, co_await tree.client.metadata.readDir(top.inode, cookie, 4096, true));
+        for (const auto& entry : some.entries) {
+            cookie = std::max(cookie, entry.cookie);
+            if (entry.inode.isDirectory() && entry.attributes && entry.name > after && entry.name.starts_with(prefix) &&
+                isUtf8(entry.name))
+                first[entry.name] = entry.attributes->birth;
+            if (first.size() > most) first.erase(std::prev(first.end()));
+        }
+        if (some.end || some.entries.empty()) co_return first;
+    }
+}
+
+} // namespace
+
+Answer listBuckets(Call& call) {
+    const Pairs& query = call.request.query;
+    const u64 most = query.has("max-buckets") ? numberOf(query.get("max-buckets")).value_or(0) : kMostBucketsInPage;
+    const auto after = fromBase64(query.get("continuation-token"));
+    if (most < 1 || most > kMostBucketsInPage) co_return Fault(Why::InvalidArgument, "max-buckets must be 1 to 10000.");
+    if (!after) co_return Fault(Why::InvalidArgument, "The continuation token is not valid.");
+    CO_TRY(auto buckets, co_await firstBuckets(call.tree, query.get("prefix"), *after, most + 1));
+    Xml xml("ListAllMyBucketsResult");
+    call.addOwner(xml);
+    if (buckets.size() > most) {
+        buckets.erase(std::prev(buckets.end()));
+        xml.add("ContinuationToken", base64Of(buckets.rbegin()->first));
+    }
+    if (query.has("prefix")) xml.add("Prefix", query.get("prefix"));
+    xml.open("Buckets");
+    for (const auto& [name, made] : buckets)
+        xml.open("Bucket").add("Name", name).add("CreationDate", isoDate(made.value / kSecond)).close();
+    co_return xml.response();
+}
+
+// A cluster has no regions, so any LocationConstraint is met.
+Answer createBucket(Call& call) {
+    const std::string& name = call.request.bucket;
+    CO_TRY(const auto wishes, co_await documentOf(call, "CreateBucketConfiguration"));
+    if (wishes && wishes->children.size() > (wishes->child("LocationConstraint") ? 1u : 0u))
+        co_return Fault(Why::NotImplemented, "The gateway supports no configuration of a bucket but its location.");
+    const Outcome<Attributes> old = co_await bucketOf(call);
+    if (!old) {
+        CO_TRY_OK(checkNewBucketName(name));
+        CO_TRY(const Attributes top, co_await call.tree.root());
+        CO_TRY(const auto made, co_await call.tree.makeDirectory(top, name, Kind::kPlain));
+        if (made) co_return Response{200, {{"Location", "/" + name}}};
+        const Outcome<Attributes> other = co_await bucketOf(call);
+        if (other.is(Why::NoSuchBucket)) co_return Fault(Why::KeyConflict, "A file has the name of this bucket.");
+    }
+    co_return Fault(Why::BucketAlreadyOwnedByYou, "The bucket '" + name + "' exists already.");
+}
+
+Answer headBucket(Call& call) {
+    CO_TRY_OK(co_await bucketOf(call));
+    co_return Response{200, {{"x-amz-bucket-region", "us-east-1"}}};
+}
+
+Answer deleteBucket(Call& call) {
+    CO_TRY(const Attributes bucket, co_await bucketOf(call));
+    CO_TRY(const Attributes top, co_await call.tree.root());
+    CO_TRY(const bool removed, co_await call.tree.removeIfBare(top, call.request.bucket, bucket));
+    if (removed) co_return Response{204};
+    co_return Fault(Why::BucketNotEmpty,
+                    "The bucket is not empty. It may have uploads, or files that S3 does not list, such as symbolic links.");
+}
+
+Answer getBucketLocation(Call& call) {
+    CO_TRY_OK(co_await bucketOf(call));
+    co_return Xml("LocationConstraint").response();
+}
+
+Answer getBucketVersioning(Call& call) {
+    CO_TRY_OK(co_await bucketOf(call));
+    co_return Xml("VersioningConfiguration").response();
+}
+
+} // namespace skua::s3

@@ -1,0 +1,71 @@
+// GetObject and HeadObject.
+#include <fmt/format.h>
+#include "s3/ops/call.h"
+#include "s3/protocol/text.h"
+
+namespace skua::s3 {
+
+namespace {
+
+Outcome<Response> headersOf(const Request& request, const Object& object) {
+    Response response{200, object.description.headers};
+    Pairs& headers = response.headers;
+    if (!headers.has("content-type")) headers.set("content-type", "binary/octet-stream");
+    for (const auto& [name, value] : request.query) {
+        if (!name.starts_with("response-")) continue;
+        const std::string header = name.substr(name.find('-') + 1);
+        if (!isContentHeader(header))
+            return Fault(Why::InvalidArgument, "The parameter '" + name + "' names no header that it can set.");
+        headers.set(header, value);
+    }
+    headers.set("ETag", object.seal.etag);
+    headers.set("Last-Modified", httpDate(object.validators().modified));
+    headers.set("Accept-Ranges", "bytes");
+    if (!object.description.tags.empty()) headers.set("x-amz-tagging-count", std::to_string(object.description.tags.size()));
+    return response;
+}
+
+// Every object is one part.
+Outcome<std::optional<Range>> partOf(const Request& request, const Object& object) {
+    if (!request.query.has("partNumber")) return rangeOf(request.headers, object.size(), object.validators());
+    if (request.headers.has("range")) return Fault(Why::InvalidRequest, "A request cannot have both a Range and a partNumber.");
+    if (request.query.get("partNumber") != "1") return Fault(Why::InvalidPartNumber, "The object has only the part 1.");
+    return object.size() == 0 ? std::nullopt : std::optional(Range{0, object.size()});
+}
+
+} // namespace
+
+Answer getObject(Call& call) {
+    const Request& request = call.request;
+    CO_TRY(Object object, co_await openObject(call.tree, request.bucket, request.key));
+    CO_TRY(Response response, headersOf(request, object));
+    const Verdict verdict = judge(request.headers, "", object.validators());
+    if (verdict == Verdict::kFailed) co_return conditionFailed();
+    if (verdict == Verdict::kNotModified) co_return Response{304, response.headers};
+
+    CO_TRY(const auto part, partOf(request, object));
+    Range range = part.value_or(Range{0, object.size()});
+    const u64 length = range.length;
+    if (part) {
+        response.status = 206;
+        response.headers.set("Content-Range",
+                             fmt::format("bytes {}-{}/{}", range.offset, range.offset + length - 1, object.size()));
+    } else if (object.seal.checksum && lowered(request.headers.get("x-amz-checksum-mode")) == "enabled") {
+        response.headers.set(object.seal.checksum->header(), base64Of(object.seal.checksum->digest));
+        response.headers.set("x-amz-checksum-type", "FULL_OBJECT");
+    }
+    if (request.method == "HEAD") range.length = 0;
+    CO_TRY_OK(co_await call.reserve(range.length));
+    if (part && object.reader) object.reader->setReadAhead(length / 2); // The next request may be for any other range.
+
+    // Until the first bytes are read, a failure can have its status. A later one ends the connection.
+    CO_TRY(auto pieces, co_await readObject(call.tree, object, range));
+    CO_TRY_OK(co_await call.connection.respond(response, length));
+    while (!pieces.empty()) {
+        CO_TRY_OK(co_await call.connection.write(std::move(pieces)));
+        CO_TRY(pieces, co_await readObject(call.tree, object, range));
+    }
+    co_return response;
+}
+
+} // namespace skua::s3

@@ -1,0 +1,117 @@
+#include "s3/ops/payload.h"
+
+#include "s3/protocol/text.h"
+
+namespace skua::s3 {
+
+namespace {
+
+constexpr u64 kLeastPiece = 4096, kMostPiece = 1u << 20, kWorthHelper = 64u << 10;
+
+Fault wrongLength() { return {Why::IncompleteBody, "The body does not have as many bytes as its header says."}; }
+
+Task<Outcome<std::string>> textOf(Call& call, Payload& payload) {
+    CO_TRY(const auto length,
+           payload.begin(kMostXmlBytes, Fault(Why::MaxMessageLengthExceeded, "The XML of a request has at most 4 MiB.")));
+    CO_TRY_OK(co_await call.reserve(length.value_or(kMostXmlBytes)));
+    co_return co_await allOf(payload);
+}
+
+} // namespace
+
+Task<> Sums::addOnHelper(Buffer bytes) {
+    const auto add = [&] {
+        for (auto& [_, sum] : sums_) sum.add(bytes.view());
+    };
+    if (bytes.size() < kWorthHelper) {
+        add();
+        co_return Ok{};
+    }
+    Offload::Job job = helpers_.run(add);
+    co_await job;
+    co_return Ok{};
+}
+
+Task<> Sums::add(Buffer bytes) {
+    co_await settle();
+    adding_.spawn(addOnHelper(std::move(bytes)));
+    co_return Ok{};
+}
+
+Task<std::map<Algorithm, std::string>> Sums::digests() {
+    co_await settle();
+    std::map<Algorithm, std::string> all;
+    for (auto& [algorithm, sum] : sums_) all[algorithm] = sum.digest();
+    co_return all;
+}
+
+Outcome<std::optional<u64>> Payload::begin(u64 most, const Fault& too_long) {
+    const Request& request = call_.request;
+    TRY(claimed_, claimedBy(request));
+    TRY(decoder_, ChunkDecoder::of(request, call_.chain));
+    if (!decoder_ && (request.headers.has("x-amz-trailer") || request.headers.has("x-amz-decoded-content-length")))
+        return Fault(Why::InvalidRequest, "An aws-chunked body needs a header x-amz-content-sha256 that begins with STREAMING-.");
+    length_ = decoder_ ? numberOf(request.headers.get("x-amz-decoded-content-length")) : request.length;
+    if (!request.hasBody() && !length_ && !decoder_) length_ = 0;
+    if (length_.value_or(0) > most) return too_long;
+    most_ = length_.value_or(most);
+    tooLong_ = length_ ? wrongLength() : too_long;
+    sums_.want(Algorithm::kMd5);
+    if (!claimed_.sha256.empty()) sums_.want(Algorithm::kSha256);
+    if (claimed_.checksum) sums_.want(claimed_.checksum->algorithm);
+    return length_;
+}
+
+// It fills a piece before it gives it out, because each piece costs a trip to a helper.
+Task<Outcome<Buffer>> Payload::next() {
+    if (ended_) co_return Buffer();
+    Buffer piece = Buffer::allocate(std::clamp(most_ - decoded_ + 1, kLeastPiece, kMostPiece));
+    std::size_t filled = 0;
+    while (filled < piece.size() && !ended_) {
+        const std::span<u8> rest = piece.span().subspan(filled);
+        CO_TRY(std::size_t got, co_await call_.connection.read(rest));
+        ended_ = got == 0;
+        if (decoder_) { CO_TRY(got, decoder_->decode(rest.first(got))); }
+        filled += got;
+        if (decoded_ + filled > most_) co_return *tooLong_;
+    }
+    decoded_ += filled;
+    piece.shrink(filled);
+    co_await sums_.add(piece);
+    if (ended_) CO_TRY_OK(co_await verify());
+    co_return piece;
+}
+
+Task<Outcome<>> Payload::verify() {
+    std::optional<Checksum>& checksum = claimed_.checksum;
+    if (decoder_) {
+        CO_TRY(const Pairs trailers, decoder_->finish());
+        const bool announced = checksum && checksum->digest.empty();
+        if (announced) checksum = Checksum::parse(checksum->header(), trailers.get(checksum->header()));
+        if (trailers.size() != (announced ? 1u : 0u) || (announced && !checksum))
+            co_return Fault(Why::MalformedTrailerError, "The body does not end with the trailer that x-amz-trailer names.");
+    }
+    if (length_ && decoded_ != *length_) co_return wrongLength();
+    auto digests = co_await sums_.digests();
+    if (!claimed_.sha256.empty() && claimed_.sha256 != digests[Algorithm::kSha256])
+        co_return Fault(Why::XAmzContentSHA256Mismatch, "The body does not match x-amz-content-sha256.");
+    if (!claimed_.md5.empty() && claimed_.md5 != digests[Algorithm::kMd5])
+        co_return Fault(Why::BadDigest, "The body does not match Content-MD5.");
+    if (checksum && checksum->digest != digests[checksum->algorithm])
+        co_return Fault(Why::BadDigest, "The body does not match its " + checksum->name() + " checksum.");
+    seal_ = Seal::ofMd5(digests[Algorithm::kMd5]);
+    seal_.checksum = checksum;
+    co_return Ok{};
+}
+
+Task<Outcome<std::optional<Element>>> documentOf(Call& call, std::string_view root) {
+    Payload payload(call);
+    const Outcome<std::string> text = co_await textOf(call, payload);
+    co_await payload.settle();
+    CO_TRY_OK(text);
+    if (text->empty()) co_return std::optional<Element>();
+    CO_TRY(Element document, parseXml(*text, root));
+    co_return std::optional(std::move(document));
+}
+
+} // namespace skua::s3

@@ -1,0 +1,41 @@
+// What S3 adds to a file, as the values of extended attributes (docs/formats.md). Users can write these on a mount, so
+// the readers pass over all that is malformed. Pure.
+#pragma once
+
+#include "core/data/rows.h"
+#include "s3/protocol/checksums.h"
+#include "s3/protocol/xml.h"
+
+namespace skua::s3 {
+
+inline constexpr const char *kEtagXattr = "user.s3.etag", *kHeadersXattr = "user.s3.headers", *kTagsXattr = "user.s3.tags",
+                            *kKindXattr = "user.s3.kind";
+// An inode has 4 KiB for attributes. The rest is for the ETag and an ACL.
+inline constexpr std::size_t kMostUserMetadata = 2048, kMostDescribed = 3584, kMostTags = 10;
+
+struct Description {
+    Pairs headers; // user metadata, Content-Type and the like
+    Pairs tags;
+
+    static Outcome<Description> of(const Pairs& request_headers);
+    static Description stored(std::string_view headers_value, std::string_view tags_value);
+    std::string headersValue() const;
+    std::string tagsValue() const { return queryText(tags); }
+    Outcome<> check() const;
+};
+Outcome<Pairs> tagsOf(const Element& tagging);
+// Content-Type, Cache-Control and the others that a GET can override, by their names in lower case.
+bool isContentHeader(std::string_view name);
+
+// The sums of one state of a file.
+struct Seal {
+    std::string etag; // with its quotes
+    std::optional<Checksum> checksum{};
+
+    static Seal ofMd5(std::string_view digest);
+    // If the attribute describes other bytes, the ETag is derived from the file's state, and does not look like an MD5.
+    static Seal stored(std::string_view value, ClusterId cluster, const Attributes& file);
+    std::string value(ClusterId cluster, ContentId content) const; // for a new content
+};
+
+} // namespace skua::s3

@@ -1,0 +1,46 @@
+#include "s3/protocol/fault.h"
+
+#include <array>
+
+namespace skua::s3 {
+
+namespace {
+
+struct FaultRow {
+    std::string_view code;
+    int status;
+};
+constexpr std::array kFaults{
+#define X(name, status) FaultRow{#name, status},
+    SKUA_S3_FAULTS(X)
+#undef X
+};
+
+// A change whose outcome is unknown must be 500: a client takes 4xx to mean that nothing has happened.
+Why whyOf(Code code) {
+    switch (code) {
+        case Code::NotFound: return Why::NoSuchKey;
+        case Code::Denied:
+        case Code::NotPermitted:
+        case Code::ReadOnly: return Why::AccessDenied;
+        case Code::IsDirectory:
+        case Code::NotDirectory: return Why::KeyConflict;
+        case Code::NoSpace: return Why::InsufficientStorage;
+        case Code::OverQuota: return Why::QuotaExceeded;
+        case Code::TooLarge: return Why::EntityTooLarge;
+        case Code::Busy:
+        case Code::Locked: return Why::SlowDown;
+        case Code::NotLeader:
+        case Code::Unavailable: return Why::ServiceUnavailable;
+        default: return Why::InternalError;
+    }
+}
+
+} // namespace
+
+Fault::Fault(const Error& error) : why(whyOf(error.code)), message(error.message()) {}
+
+std::string_view Fault::code() const { return kFaults[static_cast<std::size_t>(why)].code; }
+int Fault::status() const { return kFaults[static_cast<std::size_t>(why)].status; }
+
+} // namespace skua::s3
