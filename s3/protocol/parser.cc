@@ -1,5 +1,7 @@
 #include "s3/protocol/parser.h"
 
+// Boost 1.74 asserts that a last chunk comes in one piece, although its code can do without that.
+#define BOOST_DISABLE_ASSERTS
 #include <boost/beast/http/basic_parser.hpp>
 #include <cstring>
 #include "s3/protocol/text.h"

@@ -59,18 +59,20 @@ std::string canonicalQuery(const Pairs& query) {
     return text;
 }
 
-// Version 2 has the headers in the query, and a client may send them once more.
-void takeHeadersFromQuery(Request& request) {
-    std::set<std::string> sent;
-    for (const auto& [name, _] : request.headers) sent.insert(name);
+// A signed URL has headers in its query, and a client may send them once more.
+Outcome<> takeHeadersFromQuery(Request& request) {
+    const auto sent = joinedHeaders(request.headers);
     Pairs rest;
     for (auto& [name, value] : request.query) {
         if (kOwnParameters.contains(name)) continue;
         const std::string header = lowered(name);
         if (!header.starts_with("x-amz-") && header != "content-type" && header != "content-md5") rest.emplace_back(name, value);
         else if (!sent.contains(header)) request.headers.emplace_back(header, value);
+        else if (sent.at(header) != value)
+            return Fault(Why::SignatureDoesNotMatch, "The header " + header + " differs from its value in the URL.");
     }
     request.query = std::move(rest);
+    return Ok{};
 }
 
 Fault expiredUrl() { return {Why::AccessDenied, "The signed URL has expired."}; }
@@ -98,14 +100,14 @@ Outcome<Signature> Signature::of(Request& request, u64 now) {
         return Fault(Why::AccessDenied, "The request is not signed, and there is no anonymous access.");
     if (version2) {
         Request whole = request;
-        takeHeadersFromQuery(whole);
+        TRY_OK(takeHeadersFromQuery(whole));
         whole.query = request.query;
         TRY(Signature signature, ofVersion2(whole, now));
-        takeHeadersFromQuery(request);
+        TRY_OK(takeHeadersFromQuery(request));
         return signature;
     }
     TRY(Signature signature, header ? inHeader(request, now) : inUrl(request, now));
-    takeHeadersFromQuery(request);
+    TRY_OK(takeHeadersFromQuery(request));
     return signature;
 }
 

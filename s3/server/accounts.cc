@@ -19,7 +19,7 @@ client::ClientOptions optionsFor(std::vector<std::string> registry) {
     options.client = ClientId{std::max<u64>(1, randomFromKernel())};
     options.seed = randomFromKernel();
     options.limits.total_ns = options.space_wait_ns = kRequestWithin;
-    options.span_budget = options.span_budget_more = Room::kMostForOne;
+    options.span_budget = options.span_budget_more = Room::kMostForOne / 2; // The client keeps their buffers until it ends.
     options.read_ahead_budget = 2 * Room::kMostForOne;
     return options;
 }

@@ -7,7 +7,7 @@ namespace skua::s3 {
 
 namespace {
 
-constexpr u64 kReadAtOnce = 1u << 20;
+constexpr u64 kReadAtOnce = 1u << 20, kFirstHoldNs = 10 * kSecond, kNextHoldNs = 5 * kMinute;
 
 Fault noSuchKey() { return {Why::NoSuchKey, "The specified key does not exist."}; }
 
@@ -70,6 +70,13 @@ Task<Outcome<Object>> openObject(Tree& tree, std::string bucket, std::string key
 Task<Outcome<std::vector<Buffer>>> readObject(Tree& tree, Object& object, Range& range) {
     const u64 length = std::min(range.length, kReadAtOnce);
     if (length == 0) co_return std::vector<Buffer>();
+    // A removed file stays for at least a minute, and a held one for half an hour. The hold ends by itself.
+    const u64 now_ns = tree.client.clock.now().value;
+    if (object.hold_at == Monotonic{}) object.hold_at = {now_ns + kFirstHoldNs};
+    if (now_ns >= object.hold_at.value) {
+        object.hold_at = {now_ns + kNextHoldNs};
+        (void)co_await tree.hold(object.attributes.inode);
+    }
     CO_TRY(auto pieces, co_await object.reader->pieces(range.offset, length));
     range.offset += length;
     range.length -= length;

@@ -12,6 +12,7 @@ struct Object {
     Seal seal;
     Description description;
     std::unique_ptr<client::FileReader> reader; // null: it is a directory
+    Monotonic hold_at{};                        // when readObject() next keeps it from being purged
 
     u64 size() const { return reader ? attributes.size : 0; }
     Validators validators() const { return {seal.etag, attributes.mtime.value / kSecond}; }

@@ -60,10 +60,9 @@ public:
     // Removes a directory that has nothing in it but implicit directories. False: it has more.
     Task<Outcome<bool>> removeIfBare(Attributes parent, std::string name, Attributes dir);
 
-    // Between these calls, nobody removes the directory. hold() is repeated at least every kHoldAgainNs.
-    static constexpr u64 kHoldAgainNs = 5 * kMinute;
+    // Between these calls, this client does not remove the directory. hold() keeps other clients from it, for a while.
     void beginWriting(InodeId dir) { writing_[dir]++; }
-    Task<Result<>> hold(InodeId dir) { return client.metadata.hold(dir); }
+    Task<Result<>> hold(InodeId inode) { return client.metadata.hold(inode); }
     Task<> endWriting(InodeId dir);
 
     client::Creator creator() const { return {user().value_or(client::Owner{})}; }

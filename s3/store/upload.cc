@@ -1,4 +1,5 @@
 // storeObject(): makes the directories of a key, and commits its file in one step.
+#include "core/async/sync.h"
 #include "s3/store/objects.h"
 
 namespace skua::s3 {
@@ -6,37 +7,7 @@ namespace skua::s3 {
 namespace {
 
 constexpr int kMostAttempts = 20;
-
-// Gives an upload to the file's writer, and keeps the directory held meanwhile.
-class UploadSource final : public client::Source {
-public:
-    UploadSource(Tree& tree, InodeId dir, Upload& upload, u64 size)
-        : tree_(tree), dir_(dir), upload_(upload), size_(size), held_(tree.client.clock.now()) {}
-    u64 knownData() const override { return size_; }
-    Task<Result<Some>> next() override {
-        if (const Monotonic now = tree_.client.clock.now(); now.value - held_.value > Tree::kHoldAgainNs) {
-            held_ = now;
-            CO_TRY_OK(co_await tree_.hold(dir_));
-        }
-        Outcome<Buffer> piece = co_await upload_.next();
-        if (!piece) {
-            fault = piece.error();
-            co_return Code::Invalid;
-        }
-        piece_ = std::move(*piece);
-        co_return Some{piece_.span()};
-    }
-
-    std::optional<Fault> fault;
-
-private:
-    Tree& tree_;
-    const InodeId dir_;
-    Upload& upload_;
-    const u64 size_;
-    Monotonic held_;
-    Buffer piece_;
-};
+constexpr u64 kHoldAgainNs = 10 * kSecond; // A shard ends the hold on a directory after 30 s.
 
 Fault takenByDirectory() { return {Why::KeyConflict, "A directory has the name of this key. Delete the keys below it first."}; }
 
@@ -53,6 +24,46 @@ Task<Outcome<>> clearName(Tree& tree, const NewObject& object, Attributes dir, s
     CO_TRY(const bool removed, co_await tree.removeIfBare(dir, name, *old));
     if (!removed) co_return takenByDirectory();
     co_return Ok{};
+}
+
+// Gives an upload to the file's writer.
+class UploadSource final : public client::Source {
+public:
+    UploadSource(Tree& tree, const NewObject& object, const Attributes& dir, std::string name, Upload& upload)
+        : tree_(tree), object_(object), dir_(dir), name_(std::move(name)), upload_(upload) {}
+    u64 knownData() const override { return object_.size; }
+    Task<Result<Some>> next() override {
+        const Outcome<> read = co_await readPiece();
+        if (read) co_return Some{piece_.span()};
+        fault = read.error();
+        co_return Code::Invalid;
+    }
+
+    std::optional<Fault> fault;
+
+private:
+    // The client decides how long an upload takes, and meanwhile another user's file may get its name.
+    Task<Outcome<>> readPiece() {
+        CO_TRY(piece_, co_await upload_.next());
+        if (piece_.empty()) CO_TRY_OK(co_await clearName(tree_, object_, dir_, name_));
+        co_return Ok{};
+    }
+
+    Tree& tree_;
+    const NewObject& object_;
+    const Attributes dir_;
+    const std::string name_;
+    Upload& upload_;
+    Buffer piece_;
+};
+
+Task<> keepHeld(Tree& tree, InodeId dir, Event& done) {
+    for (;;) {
+        auto due = done.wait(tree.client.clock, kHoldAgainNs);
+        const bool ended = co_await due;
+        if (ended) co_return Ok{};
+        (void)co_await tree.hold(dir);
+    }
 }
 
 // A file that replaces another keeps that one's owner, mode and ACL, so that nobody gains access.
@@ -75,13 +86,18 @@ Task<Outcome<Attributes>> commitObject(Tree& tree, const NewObject& object, Inod
 }
 
 // None: the directory was removed before any byte was read.
-Task<Outcome<std::optional<Attributes>>> streamInto(Tree& tree, const NewObject& object, InodeId dir, std::string name,
+Task<Outcome<std::optional<Attributes>>> streamInto(Tree& tree, const NewObject& object, Attributes dir, std::string name,
                                                     Upload& upload) {
-    CO_TRY_OK(co_await tree.hold(dir));
-    const auto still = co_await tree.client.metadata.getAttr(dir);
+    CO_TRY_OK(co_await tree.hold(dir.inode));
+    const auto still = co_await tree.client.metadata.getAttr(dir.inode);
     if (still ? still->nlink == 0 : still.code() == Code::NotFound) co_return std::optional<Attributes>();
-    UploadSource source(tree, dir, upload, object.size);
-    const auto made = co_await commitObject(tree, object, dir, name, source, upload);
+    UploadSource source(tree, object, dir, name, upload);
+    Event done;
+    TaskGroup holding;
+    holding.spawn(keepHeld(tree, dir.inode, done));
+    const auto made = co_await commitObject(tree, object, dir.inode, name, source, upload);
+    done.set();
+    co_await holding.all();
     if (source.fault) co_return *source.fault;
     if (made.is(Why::NoSuchKey))
         co_return Fault(Why::SlowDown, "The directory of the key was removed during the upload. Please try again.");
@@ -95,7 +111,7 @@ Task<Outcome<std::optional<Attributes>>> storeFile(Tree& tree, const NewObject& 
     CO_TRY_OK(co_await clearName(tree, object, dir, name));
     if (!small) {
         tree.beginWriting(dir.inode);
-        const auto made = co_await streamInto(tree, object, dir.inode, name, upload);
+        const auto made = co_await streamInto(tree, object, dir, name, upload);
         co_await tree.endWriting(dir.inode);
         co_return made;
     }

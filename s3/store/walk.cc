@@ -86,7 +86,7 @@ Task<Outcome<bool>> Walk::hasKey(Entry dir, std::size_t depth) {
     if (!some) co_return some.error();
     for (const auto& listed : some->entries) {
         if (!listed.attributes) continue;
-        if (!listed.inode.isDirectory() || entered_ > kMostDirectories) co_return true;
+        if (!listed.inode.isDirectory() || entered_ > 2 * kMostDirectories) co_return true;
         CO_TRY(const bool found, co_await hasKey(entryOf(listed), depth + 1));
         if (found) co_return true;
     }
@@ -118,8 +118,10 @@ Task<Outcome<>> Walk::visit(std::string key, Entry entry) {
     }
     if (listed) take(key, entry);
     if (!below || page_.truncated()) co_return Ok{};
-    if (entered_ >= kMostDirectories && key > page_.last()) page_.endAt(page_.rolledUp(key) ? page_.last() : key);
-    else if (!page_.rolledUp(key) && entry.attributes.entries > 0) CO_TRY_OK(co_await enter(key, entry.attributes));
+    // The next page must begin behind this directory, or in it. So a common prefix that has more in it cannot be the end.
+    const auto common = page_.rolledUp(key);
+    if (entered_ >= kMostDirectories && key > page_.last() && common.value_or(key) == key) page_.endAt(key);
+    else if (!common && entry.attributes.entries > 0) CO_TRY_OK(co_await enter(key, entry.attributes));
     co_return Ok{};
 }
 

@@ -103,6 +103,26 @@ TEST(S3Chunks, ATrailerIsSignedToo) {
     EXPECT_EQ(decoded(request, chunks + "x-amz-checksum-crc32c:AAAAAA==" + end, 50), "SignatureDoesNotMatch");
 }
 
+TEST(S3Signature, AHeaderCannotOverrideTheValueInASignedUrl) {
+    Request request = requestOf("PUT /b/k?AWSAccessKeyId=k&Expires=9999999999&Content-MD5=a HTTP/1.1\r\nContent-MD5: b");
+    EXPECT_TRUE(Signature::of(request, kThen).is(Why::SignatureDoesNotMatch));
+}
+
+TEST(S3Parser, AChunkedBodyMayComeByteByByte) {
+    for (const std::string body : {"0\r\n\r\n", "2\r\nab\r\n0\r\n\r\n"}) {
+        RequestParser parser;
+        ASSERT_TRUE(parser.takeHead("PUT /b HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"));
+        std::string input, room(8, ' '), all;
+        for (const char byte : body) {
+            const auto step = parser.takeChunks(input += byte, spanOf(room));
+            input.erase(0, step->used);
+            all += room.substr(0, step->decoded);
+        }
+        EXPECT_TRUE(parser.hasAllChunks() && input.empty());
+        EXPECT_EQ(all, body[0] == '0' ? "" : "ab");
+    }
+}
+
 TEST(S3Checksums, TheCrcsHaveTheirCheckValuesInAnyPieces) {
     for (const auto& [algorithm, expected] : {std::pair(Algorithm::kCrc32, "cbf43926"),
                                               {Algorithm::kCrc32c, "e3069283"},

@@ -18,9 +18,18 @@ struct GivenBytes final : s3::Upload {
     std::function<Task<>()> meanwhile;
 };
 
-Task<> removing(s3::Tree& tree, std::string key) {
+Task<> removing(s3::Tree& tree, std::string key, u64 after_ns = 0) {
+    co_await sleepFor(tree.client.clock, after_ns);
     const auto removed = co_await s3::removeObject(tree, "data", key, std::nullopt);
     EXPECT_TRUE(removed);
+    co_return Ok{};
+}
+
+Task<> creating(s3::Tree& tree, std::string key) {
+    GivenBytes none;
+    const s3::NewObject object{"data", key, {}};
+    const auto made = co_await s3::storeObject(tree, object, none);
+    EXPECT_TRUE(made);
     co_return Ok{};
 }
 
@@ -91,14 +100,18 @@ TEST_F(S3Store, ListingsEqualASortedModelAtEveryPageSize) {
 }
 
 TEST_F(S3Store, APageOfDirectoriesWithoutKeysEndsEarlyAndTheNextOneGoesOn) {
-    const InodeId bucket = w.run(w.fs.stat("/data")).value().inode;
-    for (u32 n = 0; n <= s3::kMostDirectories; n++) {
-        const InodeId dir = w.run(w.client.metadata.mkdir(bucket, std::to_string(n), 0755, {})).value().inode;
-        ASSERT_TRUE(w.run(w.client.metadata.symlink(dir, "link", "x", {})));
+    for (u32 n = 0; n <= s3::kMostDirectories / 10; n++) { // Each costs a page ten directories.
+        std::vector<std::string> path(11, "d");
+        path[0] = std::to_string(n);
+        ASSERT_TRUE(w.run(tree.make("data", path)));
     }
     ASSERT_TRUE(put(tree, "last"));
     EXPECT_EQ(list({}), std::vector<std::string>{"last"});
     EXPECT_EQ(pages, 2);
+    const auto first = w.run(s3::listObjects(tree, "data", {"", "/", ""}));
+    EXPECT_TRUE(first->page.truncated());
+    ASSERT_NE(first->page.last(), "");
+    EXPECT_EQ(list({"", "/", first->page.last()}), std::vector<std::string>{"last"});
 }
 
 TEST_F(S3Store, ADeletionDoesNotTakeTheDirectoryOfAnUpload) {
@@ -107,7 +120,7 @@ TEST_F(S3Store, ADeletionDoesNotTakeTheDirectoryOfAnUpload) {
     const std::string large = World::bytes(s3::kSmallObject + 1);
     for (s3::Tree* remover : {&tree, &elsewhere}) {
         ASSERT_TRUE(put(tree, "a/b/old"));
-        upload.meanwhile = [&] { return removing(*remover, "a/b/old"); };
+        upload.meanwhile = [&] { return removing(*remover, "a/b/old", 2 * kMinute); };
         ASSERT_TRUE(put(tree, "a/b/new", large));
         EXPECT_TRUE(w.get("/data/a/b/new").value() == large);
         w.run(removing(*remover, "a/b/new"));
@@ -141,6 +154,8 @@ TEST_F(S3Store, ASquashedKeyHasTheRightsOfItsUser) {
     ASSERT_TRUE(w.run(w.fs.chmod(dir, 01733)));
     EXPECT_EQ(put(user, "dir/g")->uid, 1000u);
     EXPECT_TRUE(put(user, "dir/f").is(Why::AccessDenied));
+    upload.meanwhile = [&] { return creating(tree, "dir/late"); };
+    EXPECT_TRUE(put(user, "dir/late", World::bytes(s3::kSmallObject + 1)).is(Why::AccessDenied));
     EXPECT_TRUE(w.run(s3::removeObject(user, "data", "dir/f", std::nullopt)).is(Why::AccessDenied));
     EXPECT_TRUE(w.run(s3::listObjects(user, "data", {})).is(Why::AccessDenied));
 }
