@@ -185,6 +185,20 @@ TEST_P(Intruder, NeitherChangesNorLearnsAnythingOfOtherVolumes) {
     EXPECT_GT(done, kRounds * kInARound / 20u) << "the requests are too odd to show anything";
 }
 
+TEST_P(Intruder, HearsOfChangesOnlyWhereItsReadsWereAnswered) {
+    const ShardId shard{static_cast<u16>(GetParam() % kShards)};
+    const GroupId group = groupOf(shard);
+    u64 cursor = key.send(group, shard::Watch{}).value().cursor;
+    for (const InodeId dir : {other_dir[shard.value], own_dir[shard.value]}) {
+        const bool answered = key.send(group, shard::ReadDir{dir, 0, 1}).has_value();
+        ASSERT_TRUE(w.cluster.ask(group, kVictim, shard::SetXattr{dir, {"user.note", {"changed"}}}));
+        const auto heard = key.send(group, shard::Watch{cursor}).value();
+        cursor = heard.cursor;
+        EXPECT_EQ(answered, dir == own_dir[shard.value]);
+        EXPECT_EQ(std::ranges::count(heard.notices, dir, &shard::Notice::inode) > 0, answered);
+    }
+}
+
 INSTANTIATE_TEST_SUITE_P(Seeds, Intruder, testing::Range<u64>(1, 7));
 
 class BlockAccess : public testing::Test {
