@@ -41,7 +41,7 @@ void print(std::string& out, const T& v) {
         std::string_view names = T::kFieldNames;
         out += '{';
         v.fields([&](const auto&... f) {
-            auto one = [&](const auto& field) {
+            [[maybe_unused]] auto one = [&](const auto& field) { // A message may have no fields.
                 const auto comma = names.find(',');
                 out += names.substr(0, comma);
                 out += ": ";
