@@ -104,8 +104,8 @@ std::string Checksum::header() const { return "x-amz-checksum-" + lowered(name()
 
 std::optional<Checksum> Checksum::named(std::string_view header) {
     if (!header.starts_with("x-amz-checksum-")) return std::nullopt;
-    for (u8 n = 0; n < kAlgorithms.size(); n++)
-        if (const Checksum one{Algorithm{n}, {}}; one.header() == header) return one;
+    for (std::size_t n = 0; n < kAlgorithms.size(); n++)
+        if (const Checksum one{static_cast<Algorithm>(n), {}}; one.header() == header) return one;
     return std::nullopt;
 }
 
