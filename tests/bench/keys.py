@@ -4,12 +4,15 @@ import os
 import re
 import shutil
 import statistics
+import tempfile
 import time
 
 from growth import processor_s, servers
 from harness import BUILD, Cluster, run
 from keyed import with_key
 from small_files import Record, bounded
+
+CONFINED = ("--volume", "/lab", "--rights", "purge")      # `skua bench meta` purges what it has made
 
 
 def rate(client: Cluster, op: str, count: int) -> float:
@@ -43,8 +46,10 @@ def servers_us(c: Cluster, client: Cluster, count: int) -> float:
 def instructions(creates: int, volumes: int) -> float:
     """Returns those of a shard for a create. Two runs of different lengths cancel out the start."""
     def counted(files: int) -> int:
-        done = run("valgrind", "--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=/dev/null",
-                   os.path.join(BUILD, "tests/apply_measure"), str(files), "0", "1", str(volumes), timeout=600)
+        with tempfile.TemporaryDirectory() as folder:       # Debian's Valgrind cannot read clang's debug information.
+            run("strip", "-g", "-o", f"{folder}/measure", os.path.join(BUILD, "tests/apply_measure"))
+            done = run("valgrind", "--tool=cachegrind", "--cache-sim=no", "--cachegrind-out-file=/dev/null",
+                       f"{folder}/measure", str(files), "0", "1", str(volumes), timeout=600)
         return int(re.findall(rb"I +refs: +([\d,]+)", done.stderr)[0].replace(b",", b""))
     return (counted(2 * creates) - counted(creates)) / creates
 
@@ -53,7 +58,7 @@ def bench(record: Record, quick: bool) -> None:
     count, rounds, volumes = (300, 1, 10) if quick else (10_000, 9, 1000)
     with Cluster(disks=8, shards=2) as c:
         c.skua("volume", "create", "/lab")
-        clear, encrypted = with_key(c, "clear", "--volume", "/lab", "--clear"), with_key(c, "tls", "--volume", "/lab")
+        clear, encrypted = with_key(c, "clear", *CONFINED, "--clear"), with_key(c, "tls", *CONFINED)
         for client, how, bound in ((clear, "without TLS", ">= 0.95"), (encrypted, "with TLS", ">= 0.85")):
             for op in ("create", "stat"):
                 value, detail = ratio(client, c, op, count, rounds)
@@ -61,7 +66,7 @@ def bench(record: Record, quick: bool) -> None:
         run(os.path.join(BUILD, "tests/many_keys"), str(volumes), str(10 * volumes), env=c.env, timeout=600)
         with Cluster(disks=8, shards=2) as few:
             few.skua("volume", "create", "/lab")
-            alone = with_key(few, "clear", "--volume", "/lab", "--clear")
+            alone = with_key(few, "clear", *CONFINED, "--clear")
             ratios = [servers_us(c, clear, count) / servers_us(few, alone, count) for _ in range(rounds)]
         bounded(record, f"the servers' processor time for a create, {volumes} volumes and {10 * volumes} keys / one of each",
                 statistics.median(ratios), "x", "<= 1.05", f"{rounds} rounds, {min(ratios):.2f} to {max(ratios):.2f}")

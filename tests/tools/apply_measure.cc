@@ -102,6 +102,10 @@ struct World {
         r.body.value = wire::encode(shard::Request(request));
         leader->server->arrive(requests, {1, server, kLevel, server ? nullptr : limits}, wire::encode(r), leader->out);
     }
+    void raiseLevel() {
+        for (auto& h : hosts) h->server->setReadyLevel(kLevel);
+        while (leader->server->leastLevel() < kLevel) (void)answer();
+    }
     void makeVolume(u64 number) {
         dir = InodeId::make(InodeType::kDirectory, 100 + number, ShardId{0});
         ask(shard::Step{TxnId{number}, 0, TxnId{number}, shard::CreateDir{dir, kRoot, 0755, 0, 0, dir}}, true);
@@ -148,6 +152,7 @@ int main(int argc, char** argv) {
             stores.push_back(std::move(*kv));
         }
         world.format();
+        if (volumes > 0) world.raiseLevel();
         for (u64 n = 1; n <= volumes; n++) world.makeVolume(n);
         const double before = processorSeconds();
         shard::ReserveIds::Reply ids;
