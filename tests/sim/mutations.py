@@ -77,7 +77,7 @@ NO_END = -1  # what sh() returns then
 # Only what has changed is compiled for each bug.
 ENV = dict(os.environ, JOIN_ALONE=" ".join({path for _, edits, _ in MUTATIONS for path, _, _ in edits if path.endswith(".cc")}))
 FROM_OUTSIDE = {NO_END, -signal.SIGINT, -signal.SIGKILL, -signal.SIGTERM}
-TREE = ("Makefile", "tests/tests.mk", "tools", "core", "raft", "registry", "shard", "cdc", "blocks", "client", "fuse", "tests/common", "tests/sim", "tests/unit")
+TREE = ("Makefile", "tests/tests.mk", "tools", "core", "raft", "registry", "shard", "cdc", "blocks", "client", "fuse", "s3", "tests/common", "tests/sim", "tests/unit")
 
 
 def sh(command, limit_s=None):
