@@ -129,7 +129,8 @@ def a_rebuilt_registry_keeps_keys_and_revocations():
         c.skua("admin", "secure")
         c.skua("admin", "key", "revoke", "laptop")
         with_key(c, "the-last")
-        wait_for(lambda: all(b"the-last" in read(f"{c.dir}/{name}/map") for name in ("shard-0", "cdc-0")), 10, "the stored keys")
+        maps = [f"{c.dir}/{name}/map" for name in ("shard-0", "cdc-0")]
+        wait_for(lambda: all(os.path.exists(path) and b"the-last" in read(path) for path in maps), 10, "the stored keys")
         c.kill("registry-0")
         shutil.rmtree(f"{c.dir}/registry-0")
         assert b"skua admin key resume" in c.skua("admin", "rebuild-registry", timeout=60).stdout
