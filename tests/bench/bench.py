@@ -338,9 +338,10 @@ def main():
         before, rest = text.split(begin, 1)
         old, after = rest.split(end, 1)
         rows = {r["name"]: f"| {r['name']} | {r['value']:.2f} {r['unit']} | {r['bound']} | {'yes' if r['holds'] else 'no'} | {r['detail']} |\n" for r in results}
-        if args.only:   # the other rows stay, with their date
+        if args.only:   # the other rows stay
             kept = {line.split(" | ")[0][2:]: line + "\n" for line in old.splitlines() if line.startswith("| ") and not line.startswith("| what |")}
-            stamp += f" (parts: {args.only.replace(',', ', ')}); all other rows: " + old.split("Taken ", 1)[1].split(".\n", 1)[0].split("; all other rows: ")[-1]
+            oldest = re.search(r"Taken (\d{4}-\d\d-\d\d)", old)[1]
+            stamp = f"{oldest} to {time.strftime('%Y-%m-%d')}, in several runs; `git blame` has the commit of each row"
             rows = {**kept, **rows}
         table = "| what | value | goal | reached | details |\n|---|---|---|---|---|\n" + "".join(rows.values())
         open(page, "w").write(f"{before}{begin}\nTaken {stamp}.\n\n{table}{end}{after}")
