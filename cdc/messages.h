@@ -18,7 +18,9 @@ struct MakeDir {
     std::string name;
     u32 mode = 0755; // permission bits
     u32 uid = 0, gid = 0;
-    FIELDS(dir, name, mode, uid, gid)
+    shard::DirectoryTraits traits{};
+    FIELDS(dir, name, mode, uid, gid, traits)
+    GROWN(10, 5)
     struct Reply {
         Attributes made;
         FIELDS(made)
@@ -29,8 +31,9 @@ struct RemoveDir {
     InodeId dir;
     std::string name;
     Remover remover{};
-    FIELDS(dir, name, remover)
-    GROWN(6, 2)
+    std::optional<shard::Xattr> if_unused{}; // as in shard::CloseDir
+    FIELDS(dir, name, remover, if_unused)
+    GROWN(6, 2, 10, 3)
     struct Reply {
         InodeId removed;
         FIELDS(removed)

@@ -18,7 +18,7 @@ namespace {
 
 struct Options {
     std::string config, listen = "127.0.0.1:9000", certificate, key, domain, monitor, access_log, address_file, log_file,
-                        log_level = "info";
+                        log_level = "info", spool = "/var/tmp";
     u64 loops = 0, memory = 0, connections = 4096, timeout_s = 30;
 };
 
@@ -33,6 +33,7 @@ Options optionsFrom(int argc, char** argv) {
     flags.option("--domain", o.domain, "The host BUCKET.DOMAIN names a bucket, too (default: only paths do)");
     flags.option("--loops", o.loops, "Number of event loops; 0: `loops` of the configuration, or one for every two processors");
     flags.option("--memory", o.memory, kInBytes, "Memory for large transfers; 0: a quarter of the machine's");
+    flags.option("--spool", o.spool, "Folder for the bytes of uploads that wait and do not fit into memory");
     flags.option("--connections", o.connections, "Most connections at a time; further ones are closed at once");
     flags.option("--timeout", o.timeout_s, kInSeconds,
                  "A connection ends when it has been silent or slower than 1 KiB/s for this time");
@@ -66,6 +67,9 @@ public:
                 s3::loadCertificate(options_.certificate, options_.key.empty() ? options_.certificate : options_.key));
         }
         gateway_.domain = s3::lowered(options_.domain);
+        gateway_.spool_folder = options_.spool;
+        if (::access(options_.spool.c_str(), W_OK | X_OK) != 0)
+            log::warn("cannot write to --spool, so uploads that do not fit into memory get SlowDown folder={}", options_.spool);
         gateway_.patience_ns = options_.timeout_s * kSecond;
         gateway_.memory = (options_.memory != 0 ? options_.memory : usableMemory() / 4) / workers_.size();
         if (!options_.access_log.empty()) TRY_OK(records_.openLog(options_.access_log));

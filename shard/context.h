@@ -13,6 +13,7 @@ inline constexpr u64 kSafeAge = 30 * kMinute; // nothing that was visible is pur
 inline constexpr u64 kShortSafeAge = kMinute; // if it is (reclaim.h)
 inline constexpr u64 kDefaultRetention = 7 * kDay;
 inline constexpr u64 kHoldFor = 30 * kMinute;
+inline constexpr u32 kMostBulk = 4'096;           // then the rest waits for the next entry
 inline constexpr u64 kAnswerAtMost = 1 * kSecond; // an answer waits for another shard this long
 
 struct Reading {
@@ -44,6 +45,7 @@ struct Context {
     Wall decided{};                      // in a batch: when the client decided this operation
     bool hurried = false;                // kShortSafeAge applies
     const net::Limits* limits = nullptr; // of the sender's key
+    u32 bulk = 0;                        // rows that expiring uploads and growing indexes have cost this entry
 
     // The time that inodes get. Past versions and their retention always use the entry's time.
     Wall stamp() const { return decided == Wall{} ? now.wall : decided; }

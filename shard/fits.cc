@@ -44,6 +44,9 @@ struct Question {
     }
     bool operator()(const RenameHere& op) const { return name(op.to_dir, op.to_name); }
     bool operator()(const CommitFile& op) const { return op.commit_mode == CommitMode::kCreate || name(op.dir, op.name); }
+    bool operator()(const FinishUpload& op) const {
+        return op.commit_mode == CommitMode::kCreate || op.upload.key.contains('\0') || name(op.dir, op.upload.fileName());
+    }
     bool operator()(const SetContent& op) const { return contentOf(op.inode); }
     bool operator()(const RestoreContent& op) const { return contentOf(op.inode); }
     bool operator()(const EditContent& op) const { return blocksOf(op.content); }

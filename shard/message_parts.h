@@ -52,6 +52,23 @@ struct ContentVersion {
     Generation generation;
     FIELDS(content, generation)
 };
+// The condition of a write: its name must refer to this inode, and the inode must have these bytes. Else the answer is Conflict.
+// Of an inode in another shard, only the id is checked.
+struct Expected {
+    InodeId inode;
+    ContentVersion version;
+    FIELDS(inode, version)
+};
+enum class CommitMode : u8 {
+    kCreate = 0,  // the name is taken: Exists{inode}
+    kReplace = 1, // the old target becomes a past entry (a directory there: IsDirectory)
+};
+// What a new directory has from its first moment.
+struct DirectoryTraits {
+    std::vector<Xattr> xattrs;
+    bool ordered = false; // it has an index of its names (shard/names/order.h)
+    FIELDS(xattrs, ordered)
+};
 // How a name came to an end. Shards keep this from level 6 on.
 struct Ending {
     Wall since;            // when the name began to name the inode; 0: unknown

@@ -14,6 +14,7 @@
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
 #include "shard/lock_messages.h"
+#include "shard/object_messages.h"
 #include "shard/read_messages.h"
 #include "shard/repair_messages.h"
 #include "shard/space_messages.h"
@@ -66,10 +67,6 @@ inline Wall changeTime(Wall given, Wall had, Wall now) {
     const bool plausible = given != Wall{} && std::max(given, now).value - std::min(given, now).value <= kMinute;
     return plausible && given >= had ? given : now;
 }
-enum class CommitMode : u8 {
-    kCreate = 0,  // the name is taken: Exists{inode}
-    kReplace = 1, // the old target becomes a past entry (a directory there: IsDirectory)
-};
 // Gives a finished content its inode and its name in one log entry; from then on everybody sees it, whole.
 struct CommitFile {
     MESSAGE(67, CommitFile)
@@ -84,8 +81,9 @@ struct CommitFile {
     NewContent content;
     std::vector<Xattr> xattrs;
     Wall birth{}, ctime{}; // 0: the entry's own time; see changeTime()
-    FIELDS(dir, name, reservation, inode, commit_mode, mode, uid, gid, atime, mtime, content, xattrs, birth, ctime)
-    GROWN(6, 12)
+    std::optional<Expected> expected{};
+    FIELDS(dir, name, reservation, inode, commit_mode, mode, uid, gid, atime, mtime, content, xattrs, birth, ctime, expected)
+    GROWN(6, 12, 10, 14)
     struct Reply {
         Attributes attributes;
         InodeId replaced;
@@ -251,7 +249,9 @@ struct MakeDirHere {
     // The token of the session that wants a lease on it (shard/sharing/leases.h), or 0. The value of `inode` begins a new
     // session.
     u64 lease = 0;
-    FIELDS(dir, name, reservation, inode, mode, uid, gid, lease)
+    DirectoryTraits traits{};
+    FIELDS(dir, name, reservation, inode, mode, uid, gid, lease, traits)
+    GROWN(10, 8)
     struct Reply {
         Attributes attributes;
         bool leased = false;
@@ -265,8 +265,9 @@ struct RemoveDirHere {
     InodeId dir;
     std::string name;
     Remover remover{};
-    FIELDS(dir, name, remover)
-    GROWN(6, 2)
+    std::optional<Xattr> if_unused{}; // as in CloseDir
+    FIELDS(dir, name, remover, if_unused)
+    GROWN(6, 2, 10, 3)
     struct Reply {
         InodeId removed;
         FIELDS(removed)
@@ -279,8 +280,9 @@ struct Unlink {
     InodeId expected;  // if not 0 and another is there: NotFound
     bool hold = false; // the client has it open
     Remover remover{};
-    FIELDS(dir, name, expected, hold, remover)
-    GROWN(6, 4)
+    std::optional<ContentVersion> version{}; // with `expected`, a condition as in Expected
+    FIELDS(dir, name, expected, hold, remover, version)
+    GROWN(6, 4, 10, 5)
     struct Reply {
         InodeId inode;
         Wall until; // names the past entry
@@ -624,7 +626,8 @@ using Request =
                  ReportBad, DoneGarbage, RetireService, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases, Deliver, Step,
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
                  ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                 CountUncommitted, TakeLease, LeasedNames, FindGarbage, SetShardCount, GetWriteKey, GetVolumes, RankVolumes>;
+                 CountUncommitted, TakeLease, LeasedNames, FindGarbage, SetShardCount, GetWriteKey, GetVolumes, RankVolumes,
+                 OpenPath, ListKeys, OrderDirectory, BeginUpload, AddPart, FinishUpload, AbortUpload, GetUpload, ListUploads>;
 
 // Format's config.
 struct ShardConfig {

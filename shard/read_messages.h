@@ -70,8 +70,9 @@ struct Spans {
     u64 from = 0;          // file offset
     u32 limit = 0;         // of spans, and of patched pages (16..256)
     OwnRange range{};      // with limit 0: a confined key needs it for a content that is not committed
-    FIELDS(content, generation, from, limit, range)
-    GROWN(9, 4)
+    bool exact = false;    // later patches make it Stale, too
+    FIELDS(content, generation, from, limit, range, exact)
+    GROWN(9, 4, 10, 5)
     struct Reply {
         std::vector<SpanRecord> spans;
         bool more = false;

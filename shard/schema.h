@@ -3,6 +3,7 @@
 //   letter key                          row                     written by
 //   i  inode                            Inode                   inodes.cc
 //   e  dir hash name                    Entry                   entries.cc
+//   E  dir key                          OrderedRow              order.cc
 //   p  dir hash name ~until             PastEntryRow            entries.cc
 //   v  inode ~until                     PastContentRow          contents.cc
 //   s  content offset                   SpanRecord              contents.cc
@@ -16,6 +17,10 @@
 //   R                                   ReplacedTotalRow        span_rows.cc
 //   o  service content                  OnService               contents.cc
 //   t  content                          StagedRow               contents.cc
+//   I  content                          UploadRow               uploads.cc
+//   U  top bucket key begun content     ListedUploadRow         uploads.cc
+//   D  dir content                      Nothing                 uploads.cc
+//   T  content number                   Part                    uploads.cc
 //   f  content                          EditedRow               contents.cc
 //   d  content since part               ReplacedRow             contents.cc
 //   r  reservation                      ReservationRow          reservations.cc
@@ -54,12 +59,15 @@ struct Nothing {
 
 // --- inodes ----------------------------------------------------------------------------------------------
 
+enum class Order : u8 { kNone = 0, kBuilding = 1, kComplete = 2 }; // of its index (names/order.h)
 struct Directory {
     InodeId parent;      // the root is its own
     u32 entries = 0;     // names that can be seen
     bool closed = false; // removed; its row stays until its past ends
     Policy own, resolved;
-    FIELDS(parent, entries, closed, own, resolved)
+    Order order = Order::kNone;
+    FIELDS(parent, entries, closed, own, resolved, order)
+    GROWN(10, 5)
 };
 // nlink and pins may be below zero for a moment: counts from different shards overtake each other.
 struct Inode {
@@ -111,6 +119,17 @@ struct DirPrefix {
 };
 using Entries = store::Table<'e', EntryKey, Entry>;
 
+struct OrderedKey {
+    InodeId dir;
+    std::string key; // the name, with '/' after that of a directory
+    FIELDS(dir, key)
+};
+struct OrderedRow {
+    InodeId target;
+    FIELDS(target)
+};
+using Ordered = store::Table<'E', OrderedKey, OrderedRow>;
+
 // --- when something is to be done ----------------------------------------------------------------------------
 
 enum class Scale : u8 { kWall = 0, kAge = 1 };
@@ -136,6 +155,8 @@ enum class ExpiryKind : u8 {
     kUsedIds = 11,        // id reservation                   what an ended one had used, likewise
     kLockSession = 12,    // id client, extra begun           its locks are removed in bounded steps
     kLeaseSession = 13,   // id token
+    kOrdering = 14,       // id dir, extra hash, name         its index is built in bounded steps, from this entry on
+    kUpload = 15,         // id content                       it has been idle, or finished, for long enough
 };
 // Keys must be unique: whoever files under a time that may come twice puts what differs into id, extra, name.
 struct ExpiryKey {
@@ -318,6 +339,49 @@ struct ReplacedRow {
     GROWN(5, 1)
 };
 using Replaced = store::Table<'d', ReplacedKey, ReplacedRow>;
+
+// --- uploads ----------------------------------------------------------------------------------------------------
+
+struct UploadRow {
+    UploadName name;
+    InodeId top; // the volume to which the key that began it is confined
+    InodeId dir, volume, quota;
+    u32 uid = 0;
+    std::vector<Xattr> xattrs;
+    UploadState state{};
+    u64 stored = 0;    // bytes of its spans
+    u64 chosen = 0;    // while it is finishing, and after: a digest of the list of parts
+    u32 next_part = 0; // The parts before this one are in their places, or discarded.
+    u64 size = 0;      // of those in their places
+    Age until;
+    Due filed;
+    FIELDS(name, top, dir, volume, quota, uid, xattrs, state, stored, chosen, next_part, size, until, filed)
+};
+using Uploads = store::Table<'I', ContentKey, UploadRow>;
+
+// The other three tables have rows only for unfinished uploads.
+struct ListedUploadKey {
+    InodeId top;
+    UploadName name;
+    FIELDS(top, name)
+};
+struct ListedUploadRow {
+    u32 uid = 0;
+    FIELDS(uid)
+};
+using ListedUploads = store::Table<'U', ListedUploadKey, ListedUploadRow>;
+struct DirUploadKey {
+    InodeId dir;
+    ContentId content;
+    FIELDS(dir, content)
+};
+using DirUploads = store::Table<'D', DirUploadKey, Nothing>;
+struct PartKey {
+    ContentId content;
+    u32 number = 0;
+    FIELDS(content, number)
+};
+using Parts = store::Table<'T', PartKey, Part>;
 
 // --- rights -----------------------------------------------------------------------------------------------------
 

@@ -33,10 +33,11 @@ template <class Op>
 constexpr bool kServersOnly = std::is_same_v<Op, Deliver> || std::is_same_v<Op, Step> || std::is_same_v<Op, ReportQuota> ||
                               std::is_same_v<Op, SetShardCount>;
 template <class Op>
-constexpr bool kOwn = std::is_same_v<Op, Purge> || std::is_same_v<Op, Delivered> || std::is_same_v<Op, FreeSooner>;
+constexpr bool kOwn = Among<Op, Purge, Delivered, FreeSooner, OrderDirectory>;
 template <class Op>
-constexpr bool kUsesQuota = std::is_constructible_v<
-    std::variant<CommitFile, SetContent, EditContent, Symlink, MakeNode, MakeDirHere, Undelete, RestoreContent>, Op>;
+constexpr bool kUsesQuota = std::is_constructible_v<std::variant<CommitFile, SetContent, EditContent, Symlink, MakeNode,
+                                                                 MakeDirHere, Undelete, RestoreContent, BeginUpload, AddPart>,
+                                                    Op>;
 
 template <class Op>
 Result<> checkSender(bool server, bool own) {
@@ -95,11 +96,14 @@ Result<> admitWithinQuota(QuotaReports& reports, const Reading& r, const Op& op)
     if (!reports.inUse()) return Ok{};
     InodeId root;
     if constexpr (requires { op.dir; }) root = quotas::rootOf(r.rows, op.dir);
+    else if constexpr (requires { op.upload; })
+        root = quotas::rootOf(r.rows, Uploads::get(r.rows, {op.upload.content}).value_or(UploadRow{}).dir);
     else root = quotas::rootOf(r.rows, op.inode);
     if (root.none()) return Ok{};
     store::Transaction scratch(r.rows);
     std::vector<raft::LateAnswer> late;
     Context ctx{scratch, r.now, r.client, {}, r.server, false, r.config, r.keys, late, {}, {}};
+    ctx.limits = r.limits;
     if (!shard::apply<Op>(ctx, op) || scratch.failed()) return Ok{};
     auto fits = reports.admit(r, scratch, root);
     // In a sparse file, such patches count as growth until they are folded.
@@ -153,8 +157,8 @@ raft::StateMachine::Class Shard::classify(std::string_view body) const {
 bool Shard::frees(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
     return is(Unlink::kTag, RemoveDirHere::kTag, PurgeNow::kTag, RemoveXattr::kTag, SetPolicy::kTag, KeepReservation::kTag,
-              Hold::kTag, SetLock::kTag, KeepLocks::kTag, EndLeases::kTag, SwapLocks::kTag, FoldContent::kTag,
-              ClaimSpace::kTag) ||
+              Hold::kTag, SetLock::kTag, KeepLocks::kTag, EndLeases::kTag, SwapLocks::kTag, FoldContent::kTag, ClaimSpace::kTag,
+              AbortUpload::kTag) ||
            (is(CommitBatch::kTag) && onlyFrees(body));
 }
 
@@ -199,11 +203,13 @@ bool Shard::clientsMayAsk(std::string_view body) const {
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
                         Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                        CountUncommitted, LeasedNames, GetWriteKey, GetVolumes>(body) ||
+                        CountUncommitted, LeasedNames, GetWriteKey, GetVolumes, OpenPath, ListKeys, GetUpload, ListUploads>(
+               body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
                         RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases,
-                        FoldContent, SwapLocks, JoinQuota, ClaimSpace, TakeLease>(body);
+                        FoldContent, SwapLocks, JoinQuota, ClaimSpace, TakeLease, BeginUpload, AddPart, FinishUpload,
+                        AbortUpload>(body);
 }
 
 Result<> Shard::recallLeases(const Reading& reading, const Request& request) {
@@ -225,8 +231,7 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
     Request request;
     if (!wire::decode(command.body, request)) return kUndecodable;
     // The coordinator may reach a level a moment earlier, and would take a refusal for the outcome of its step.
-    if (std::holds_alternative<Step>(request) && wire::levelOf(request) == levelFor(Feature::kVolumes) &&
-        !now.has(Feature::kVolumes))
+    if (std::holds_alternative<Step>(request) && wire::levelOf(request) >= std::max(levelFor(Feature::kVolumes), now.level + 1))
         return Error(Code::Busy, "this shard has not reached the cluster's level yet");
     TRY_OK(raft::levelAllows(now, wire::levelOf(request)));
     const ShardConfig* c = config(rows);
@@ -312,6 +317,8 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
                 if (leading_) noteLook(leading_->watchers, command.client, op, reply);
                 if constexpr (std::is_same_v<Op, GetLock>)
                     if (leading_ && reply.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
+                if constexpr (std::is_same_v<Op, ListKeys>)
+                    if (leading_ && reply && reply->ordering && now.has(Feature::kObjects)) leading_->unordered.insert(op.dir);
                 return raft::answerOf(reply);
             } else return raft::Answer{Error(Code::Invalid, "a write is not a read"), {}};
         },
@@ -457,6 +464,9 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     sendOutbox(rows, now, leader);
     leading_->watchers.forgetOld(now.age);
     for (const u64 token : std::exchange(leading_->expired_leases, {})) leader.propose(wire::encode(Request(EndLeases{token})));
+    for (const InodeId dir : std::exchange(leading_->unordered, {}))
+        if (const auto row = Inodes::get(rows, {dir}); row && row->directory && row->directory->order == Order::kNone)
+            leader.propose(wire::encode(Request(OrderDirectory{dir})));
     if (!config(rows)) return;
     leading_->quotas.report(rows, config_->shard, now.age, leader, lastToken_);
     if (!disks_) return;

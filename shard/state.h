@@ -58,6 +58,7 @@ struct Leading {
     Watchers watchers;
     bool recalled = false;        // since hasNews() was asked
     std::set<u64> expired_leases; // sessions that are in somebody's way
+    std::set<InodeId> unordered;  // directories that somebody wants to list in order
 };
 
 class Shard final : public raft::StateMachine {

@@ -8,6 +8,7 @@
 #include "core/data/remover.h"
 #include "core/data/rows.h"
 #include "core/wire/codec.h"
+#include "shard/message_parts.h"
 
 namespace skua::shard {
 
@@ -17,8 +18,9 @@ struct CreateDir {
     u32 mode = 0, uid = 0, gid = 0;
     InodeId volume{};      // that of `parent`, or `dir` itself
     Policy own{}, above{}; // `above` is the parent's, if that is known yet
-    FIELDS(dir, parent, mode, uid, gid, volume, own, above)
-    GROWN(9, 5)
+    DirectoryTraits traits{};
+    FIELDS(dir, parent, mode, uid, gid, volume, own, above, traits)
+    GROWN(9, 5, 10, 8)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -72,8 +74,10 @@ struct CloseDir {
     MESSAGE(6, CloseDir)
     InodeId dir;
     bool volume = false; // whether it must be the top directory of one, or must not
-    FIELDS(dir, volume)
-    GROWN(9, 1)
+    // NotEmpty also if it has uploads, or if this extended attribute has another value. A missing one has the empty value.
+    std::optional<Xattr> if_unused{};
+    FIELDS(dir, volume, if_unused)
+    GROWN(9, 1, 10, 2)
     using Reply = Done;
 };
 struct OpenDir {

@@ -67,6 +67,7 @@ test: test-tools test-binaries $(if $(SAN),,fuzz-binaries)
 WITH_OTHERS := mutations upgrade
 USUAL := $(if $(SUITES),$(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES))),all)
 test-long: test-tools all $(if $(USUAL),test-binaries fuzz-binaries)
+	@tools/deps.sh --long
 	@python3 tests/run.py --build $(O) --long $(if $(SUITES),--suites "$(SUITES)")
 ifneq ($(USUAL),)
 	+@$(MAKE) --no-print-directory SAN=address,undefined test
@@ -83,8 +84,10 @@ demo: all
 	@tools/demo.sh
 BENCH_TOOLS := $(SIM) $(O)/tests/many_keys $(O)/tests/apply_measure
 bench: all $(BENCH_TOOLS)
+	@tools/deps.sh --long
 	@python3 tests/bench/bench.py --build $(O)
 bench-record: all $(BENCH_TOOLS)
+	@tools/deps.sh --long
 	@python3 tests/bench/bench.py --build $(O) --record
 bench-rig: all
 	@python3 tests/rig/bench.py --build $(O) $(if $(RECORD),--record) $(PARTS)

@@ -31,8 +31,9 @@ trap cleanup EXIT
 trap 'failed $LINENO' ERR
 trap 'exit 130' INT TERM
 
-say "cluster up: 8 disks in 8 failure domains, 8 shards"
-"$SKUA" cluster up --dir "$WORK/cluster" --disks 8 --shards 8
+say "cluster up: 8 disks in 8 failure domains, 8 shards, an S3 gateway"
+"$SKUA" cluster up --dir "$WORK/cluster" --disks 8 --shards 8 --s3 | tee "$WORK/printed"
+eval "$(grep '^export AWS_' "$WORK/printed")"
 done_phase
 
 MOUNT=yes
@@ -85,6 +86,19 @@ if [ -n "$MOUNT" ]; then
     echo "   every byte is the same"
     done_phase
 fi
+
+say "the same files through S3"
+s3() {
+    curl --silent --show-error --fail --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 --user "$AWS_ACCESS_KEY_ID:$AWS_SECRET_ACCESS_KEY" \
+        --header 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$AWS_ENDPOINT_URL$1" "${@:2}"
+}
+s3 /include/stdio.h | cmp - /usr/include/stdio.h
+s3 /bucket --request PUT
+s3 /bucket/programs/bash --upload-file /bin/bash
+"$SKUA" cat /bucket/programs/bash | cmp - /bin/bash
+if [ -n "$MOUNT" ]; then cmp "$MNT/bucket/programs/bash" /bin/bash; fi
+echo "   a file is an object, and an object is a file"
+done_phase
 
 say "status, df, tree"
 "$SKUA" status || true

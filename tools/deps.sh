@@ -1,11 +1,12 @@
 #!/bin/sh
 # Installs what building, testing and using SkuaFS needs. It says nothing when all is there.
 # --quick leaves out what only single tests use. If one of those cannot be installed, its test is skipped and says why.
+# --long adds what only `make test-long` and `make bench` use.
 # llvm-19 is for the sanitizers: it finds the names of functions, by which tests/tsan.supp knows them.
 set -eu
 packages="make git pkg-config python3 clang-19 lld-19 clang-format-19 clang-tidy-19 libclang-rt-19-dev llvm-19 librocksdb-dev liburing-dev
 libfuse3-dev fuse3 libisal-dev libssl-dev libxxhash-dev nlohmann-json3-dev libspdlog-dev libfmt-dev libcli11-dev libgtest-dev
-libbenchmark-dev librapidcheck-dev libjemalloc-dev libcpp-httplib-dev libboost-dev libpugixml-dev ccache spin fio sqlite3 rsync attr acl psmisc zstd
+libbenchmark-dev librapidcheck-dev libjemalloc-dev libcpp-httplib-dev libboost-dev libpugixml-dev ccache spin fio sqlite3 rsync attr acl psmisc zstd curl
 dpkg-dev mmdebstrap systemd-container mypy python3-pip"
 # The libraries are PostgreSQL's.
 test_packages="gcc libc6-dev iproute2 e2fsprogs procps chromium libpq5 libreadline8 libxml2 libicu72 tzdata rclone openssl"
@@ -56,6 +57,17 @@ fi
 if [ ! -d build/s3-clients/boto3 ]; then
     /usr/bin/python3 -m pip install --quiet --root-user-action=ignore --target build/s3-clients boto3==1.45.8 botocore==1.45.8 ||
         echo "boto3 could not be installed with pip, so the tests of the S3 gateway will be skipped" >&2
+fi
+# s3fs needs a botocore of its own choice.
+if [ ! -d build/s3-data-clients/s3fs ]; then
+    /usr/bin/python3 -m pip install --quiet --root-user-action=ignore --target build/s3-data-clients s3fs==2026.9.0 aiobotocore==3.10.0 pyarrow==27.0.0 ||
+        echo "s3fs and pyarrow could not be installed with pip, so their tests will be skipped" >&2
+fi
+if [ "${1:-}" = --long ]; then
+    install_missing restic wrk || echo "the tests and figures that need these packages will be skipped" >&2
+    [ -d build/s3-long-clients/awscli ] || /usr/bin/python3 -m pip install --quiet --root-user-action=ignore --target build/s3-long-clients \
+        awscli==1.46.3 duckdb==1.5.5 duckdb-extension-httpfs==1.5.5 deltalake==1.7.0 s3cmd==2.4.0 ||
+        echo "further S3 clients could not be installed with pip, so their tests will be skipped" >&2
 fi
 # Debian 12 has no ruff.
 if [ ! -x build/tools/bin/ruff ]; then

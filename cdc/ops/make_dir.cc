@@ -18,6 +18,7 @@ Next create(const Txn& t, const MakeDir& op) {
     shard::CreateDir create{t.dir, op.dir, op.mode & 07777, op.uid, op.gid};
     create.volume = t.volume_a;
     create.above = t.policy_b;
+    create.traits = op.traits;
     return Send{t.dir.shard(), create};
 }
 

@@ -22,6 +22,7 @@ Next Script<RemoveDir>::forward(const Txn& t, const RemoveDir& op) {
         case 1: {
             shard::CloseDir close;
             close.dir = t.there_a;
+            close.if_unused = op.if_unused;
             return Send{t.there_a.shard(), close};
         }
         case 2: {

@@ -57,6 +57,8 @@ public:
     void setReadAhead(u64 bytes) { readAheadMost_ = bytes; } // 0: none
     // For a caller that looks at few places far apart: asks the shard for so many spans at a time, and about as many patches.
     void setSpansAtOnce(u32 spans) { spansAtOnce_ = spans; }
+    // It never sees later patches, and is Stale instead. This needs Feature::kObjects.
+    void setExact() { exact_ = true; }
 
 private:
     struct Chunk; // some stripes of one span, being read or read
@@ -81,6 +83,7 @@ private:
     u64 next_ = 0; // where a sequential reader goes on
     u64 readAheadMost_ = ~0ull;
     std::optional<u32> spansAtOnce_;
+    bool exact_ = false;
     u32 streak_ = 0;      // sequential reads in a row
     u64 streakBytes_ = 0; // of those, and of the read before them
     // The blocks that were chosen for the last chunk. The next chunks of the same stretch use them, too.

@@ -20,7 +20,19 @@ FileWriter::FileWriter(Client& client, Policy policy, ShardId shard)
 FileWriter::FileWriter(Client& client, Policy policy, NewId id)
     : client_(client), policy_(std::move(policy)), shard_(id.from->shard), id_(std::move(id)), begun_(true) {}
 
-SpanQueue& FileWriter::queue() { return queue_ ? *queue_ : queue_.emplace(client_, id_, id_.content(), policy_); }
+FileWriter::FileWriter(Client& client, Policy policy, Part part)
+    : client_(client), policy_(std::move(policy)), shard_(part.content.shard()), part_(part), streaming_(true) {}
+
+SpanQueue& FileWriter::queue() { return queue_ ? *queue_ : queue_.emplace(client_, id_, content(), policy_); }
+
+u64 FileWriter::spanLength() const { return geometry::maxSpan(policy_); }
+
+Task<Result<>> FileWriter::drain() {
+    CO_TRY_OK(co_await begin());
+    const auto drained = co_await queue().drain();
+    if (!drained) co_return fail(drained.error());
+    co_return Ok{};
+}
 
 u32 inlineMost(const Policy& policy) { return policy.inline_most == 0 ? 0 : std::min(policy.inline_most - 1, kMaxInline); }
 
@@ -58,7 +70,8 @@ Task<Result<>> FileWriter::beginStreaming() {
 Task<Result<>> FileWriter::put(std::span<const u8> bytes) {
     while (!bytes.empty()) {
         if (!current_) {
-            const auto opened = co_await openSpan();
+            const u64 length = std::min(spanLength(), expected_ - std::min(expected_, size_));
+            const auto opened = co_await openSpan(length);
             if (!opened) co_return fail(opened.error());
         }
         const std::size_t taken = current_->writer->fill(bytes.first(std::min(bytes.size(), kBreath)));
@@ -119,7 +132,8 @@ Task<Result<>> FileWriter::openSpan(u64 length_known) {
     if (id_.from->gone) { CO_TRY_OK(co_await renew()); }
     CO_TRY_OK(co_await checkSpace());
     CO_TRY_OK(co_await stage(2 * kMaxSpansPerCommit));
-    CO_TRY(current_, co_await queue().open(size_, length_known));
+    const u64 offset = size_ + (part_ ? part_->offset : 0);
+    CO_TRY(current_, co_await queue().open(offset, length_known));
     co_return Ok{};
 }
 
@@ -132,7 +146,7 @@ void FileWriter::closeSpan() {
 
 // Ids cannot be taken over: blocks belong to the reservation and the content that they were written for.
 Task<Result<bool>> FileWriter::renew() {
-    if (renewals_++ >= kRenewals) co_return false;
+    if (part_ || renewals_++ >= kRenewals) co_return false;
     CO_TRY_OK(co_await begin());
     auto drained = co_await queue().drain();
     if (!drained) co_return fail(drained.error());
@@ -164,7 +178,7 @@ Task<Result<bool>> FileWriter::renew() {
 
 // Stages finished spans from the front until at most `keep` are left.
 Task<Result<>> FileWriter::stage(std::size_t keep) {
-    while (parts_.size() > keep) {
+    while (!part_ && parts_.size() > keep) {
         shard::StageSpans request;
         request.reservation = id_.reservation();
         request.content = id_.content();

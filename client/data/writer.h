@@ -31,7 +31,19 @@ public:
     FileWriter(Client& client, Policy policy, ShardId shard);
     // Under an id that was taken before, whose content is not used yet.
     FileWriter(Client& client, Policy policy, NewId id);
+    // For a part of a content that exists, from `offset` on. It keeps nothing inline, stages nothing, and cannot renew().
+    struct Part {
+        ContentId content;
+        u64 offset = 0;
+    };
+    FileWriter(Client& client, Policy policy, Part part);
     FileWriter(const FileWriter&) = delete;
+
+    // Exactly so many bytes will come. Then a short span takes no more memory than it needs.
+    void expect(u64 size) { expected_ = size; }
+    u64 spanLength() const; // of a full span
+    // Waits until the full spans are written, and have given back their memory.
+    Task<Result<>> drain();
 
     Task<Result<>> append(std::span<const u8> bytes);
     // As append() of `bytes` bytes from `at` on of something that can be read from any thread at any time until this
@@ -46,7 +58,7 @@ public:
 
     u64 size() const { return size_; }
     const NewId& id() const { return id_; } // of the content; after the first await
-    ContentId content() const { return id_.content(); }
+    ContentId content() const { return part_ ? part_->content : id_.content(); }
     ReservationId reservation() const { return id_.reservation(); }
 
 private:
@@ -64,6 +76,8 @@ private:
     Policy policy_;
     ShardId shard_;
     NewId id_;
+    std::optional<Part> part_;
+    u64 expected_ = 0;
     bool begun_ = false, streaming_ = false;
     std::string head_;                          // while it may still be inline
     u64 size_ = 0, inSpans_ = 0, admitted_ = 0; // inSpans_: without holes; admitted_: of those, checked against claims and quota

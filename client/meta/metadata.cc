@@ -109,8 +109,8 @@ Task<Result<shard::Open::Reply>> Metadata::open(InodeId inode, Known known) {
     co_return co_await leases_.query(groupOf(inode.shard()), request);
 }
 
-Task<Result<shard::Spans::Reply>> Metadata::spans(ContentId content, Generation generation, u64 from, u32 limit) {
-    shard::Spans request{content, generation, from, limit};
+Task<Result<shard::Spans::Reply>> Metadata::spans(ContentId content, Generation generation, u64 from, u32 limit, bool exact) {
+    shard::Spans request{content, generation, from, limit, {}, exact};
     const auto own = limit == 0 && limits_ ? reservations_.find(content) : nullptr;
     if (own) request.range = own->keys.range;
     auto reply = co_await leases_.query(groupOf(content.shard()), request);
@@ -210,6 +210,7 @@ auto& spansOf(R& request) {
 template <class R>
 ContentId contentOf(const R& request) {
     if constexpr (requires { request.content.spans; }) return request.content.content;
+    else if constexpr (requires { request.upload; }) return request.upload.content;
     else return request.content;
 }
 InodeId editedBy(const shard::EditContent& request) { return request.inode; }
@@ -262,6 +263,11 @@ Task<Result<u64>> Metadata::stageSpans(shard::StageSpans request) {
     const GroupId group = groupOf(request.content.shard());
     CO_TRY(auto reply, co_await commit(group, std::move(request)));
     co_return reply.covered;
+}
+
+Task<Result<Done>> Metadata::addPart(shard::AddPart request) {
+    const GroupId group = groupOf(request.upload.content.shard());
+    co_return co_await commit(group, std::move(request));
 }
 
 Task<Result<>> Metadata::abandonBlocks(shard::AbandonBlocks request) {

@@ -28,6 +28,7 @@ struct Owner {
 };
 
 inline const Remover kUnknownRemover;
+inline const shard::DirectoryTraits kNoTraits;
 
 struct Entry {
     InodeId inode;
@@ -82,7 +83,7 @@ public:
     // Stale: the name refers to another inode by now, or to none.
     Task<Result<shard::Open::Reply>> openNamed(InodeId dir, std::string name, InodeId inode, Known known = std::nullopt);
     Task<Result<>> checkNamed(InodeId dir, std::string name, InodeId inode);
-    Task<Result<shard::Spans::Reply>> spans(ContentId content, Generation generation, u64 from, u32 limit);
+    Task<Result<shard::Spans::Reply>> spans(ContentId content, Generation generation, u64 from, u32 limit, bool exact = false);
     Task<Result<std::vector<shard::PatchedWindow>>> patched(ContentId content);
     Task<Result<std::string>> readLink(InodeId inode);
     Task<Result<std::string>> getXattr(InodeId inode, std::string name);
@@ -91,12 +92,15 @@ public:
     Task<Result<shard::Usage::Reply>> usage(); // of all shards together
 
     // --- names -----------------------------------------------------------------------------------------
-    Task<Result<Attributes>> mkdir(InodeId dir, std::string name, u32 mode, Owner owner);
-    Task<Result<>> rmdir(InodeId dir, std::string name, Remover remover = kUnknownRemover);
+    // `traits`, `if_unused` and `version` are as in the shard's requests, and need Feature::kObjects.
+    Task<Result<Attributes>> mkdir(InodeId dir, std::string name, u32 mode, Owner owner,
+                                   shard::DirectoryTraits traits = kNoTraits);
+    Task<Result<>> rmdir(InodeId dir, std::string name, Remover remover = kUnknownRemover,
+                         std::optional<shard::Xattr> if_unused = std::nullopt);
     Task<Result<InodeId>> unlink(InodeId dir, std::string name, InodeId expected = {}, bool hold = false);
     // The same, with the time that names the past entry.
     Task<Result<shard::Unlink::Reply>> unlinkEntry(InodeId dir, std::string name, InodeId expected = {}, bool hold = false,
-                                                   Remover remover = kUnknownRemover);
+                                                   Remover remover = kUnknownRemover, Known version = std::nullopt);
     // `moved` may be none (then it is looked up). The replaced inode, if there was one.
     Task<Result<InodeId>> rename(InodeId from_dir, std::string from_name, InodeId to_dir, std::string to_name, InodeId moved,
                                  RenameFlags flags = {});
@@ -114,6 +118,7 @@ public:
     Task<Result<shard::EditContent::Reply>> edit(shard::EditContent request); // the same, with the whole reply
     Task<Result<Done>> fold(shard::FoldContent request);
     Task<Result<u64>> stageSpans(shard::StageSpans request);
+    Task<Result<Done>> addPart(shard::AddPart request);
     // Of these commits: writes anew what a shard refuses as Stale because its disk has appeared elsewhere since
     // (client/data/mend.h).
     using Mend = std::function<Task<Result<>>(ReservationId, ContentId, InodeId edited, std::vector<shard::SpanWithProofs>&)>;

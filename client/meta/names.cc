@@ -49,10 +49,10 @@ Task<Result<Attributes>> Metadata::makeHere(R request, InodeType type) {
     }
 }
 
-Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode, Owner owner) {
+Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode, Owner owner, shard::DirectoryTraits traits) {
     CO_TRY_OK(checkName(name));
     if (leases_.holdsNew(dir) || (dir != root() && features_.has(Feature::kShardDirectories) && spread_.stays(dir))) {
-        const shard::MakeDirHere here{dir, name, {}, {}, mode & 07777, owner.uid, owner.gid};
+        const shard::MakeDirHere here{dir, name, {}, {}, mode & 07777, owner.uid, owner.gid, 0, traits};
         auto made = co_await makeHere(here, InodeType::kDirectory);
         if (made && policies_.contains(dir.value) && policies_.size() < kMostPolicies)
             policies_[made->inode.value] = policies_[dir.value]; // it inherits everything
@@ -65,33 +65,33 @@ Task<Result<Attributes>> Metadata::mkdir(InodeId dir, std::string name, u32 mode
     const shard::Amount one{0, 1};
     CO_TRY_OK(co_await quotas_.check(quota, one));
     quotas_.used(quota, one);
-    cdc::MakeDir request{dir, name, mode & 07777, owner.uid, owner.gid};
+    cdc::MakeDir request{dir, name, mode & 07777, owner.uid, owner.gid, traits};
     CO_TRY(auto reply, co_await leases_.mutate(kCoordinatorGroup, request));
     co_return reply.made;
 }
 
-Task<Result<>> Metadata::rmdir(InodeId dir, std::string name, Remover remover) {
+Task<Result<>> Metadata::rmdir(InodeId dir, std::string name, Remover remover, std::optional<shard::Xattr> if_unused) {
     CO_TRY_OK(checkName(name));
     if (remover.process != 0 && !features_.has(Feature::kRemovers)) remover = {};
     if (features_.has(Feature::kShardDirectories)) {
-        shard::RemoveDirHere here{dir, name, remover};
+        shard::RemoveDirHere here{dir, name, remover, if_unused};
         auto removed = co_await leases_.mutate(groupOf(dir.shard()), here);
         if (removed) co_return Ok{};
         if (removed.code() != Code::NotSupported) co_return removed.error();
     }
-    cdc::RemoveDir request{dir, name, remover};
+    cdc::RemoveDir request{dir, name, remover, if_unused};
     CO_TRY_OK(co_await leases_.mutate(kCoordinatorGroup, request));
     co_return Ok{};
 }
 
 Task<Result<shard::Unlink::Reply>> Metadata::unlinkEntry(InodeId dir, std::string name, InodeId expected, bool hold,
-                                                         Remover remover) {
+                                                         Remover remover, Known version) {
     CO_TRY_OK(checkName(name));
     // A client without leases need not know the level: it tries, because a refusal costs it no batch.
     const bool accepted = leases_.any() ? features_.has(Feature::kRemovers) : removersRefused_ == 0;
     if (!accepted) remover = {};
     if (removersRefused_ > 0) removersRefused_--;
-    shard::Unlink request{dir, name, expected, hold, remover};
+    shard::Unlink request{dir, name, expected, hold, remover, version};
     auto reply = co_await leases_.mutate(groupOf(dir.shard()), request);
     if ((reply.code() == Code::NotSupported || reply.code() == Code::Invalid) && remover.process != 0) {
         constexpr u32 kTryAgainAfter = 1'000;

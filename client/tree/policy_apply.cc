@@ -3,6 +3,8 @@
 #include <set>
 #include "client/tree/policy.h"
 #include "core/data/disk_class.h"
+#include "core/data/etag.h"
+#include "core/data/generation.h"
 #include "core/data/geometry.h"
 
 namespace skua::client {
@@ -95,6 +97,17 @@ Task<> forget(Client& client, InodeId inode, ContentId old) {
     co_return Ok{};
 }
 
+// The bytes are the same, so S3's clients should keep seeing the same ETag. If this fails, they see another one.
+Task<> renewEtag(Client& client, Attributes old, ContentId anew) {
+    const ClusterId cluster = client.cluster.map().cluster;
+    const std::string name = kEtagXattr, state = etagState(cluster, old.content, old.generation);
+    auto value = co_await client.metadata.getXattr(old.inode, name);
+    if (!value || !value->starts_with(state)) co_return Ok{};
+    value->replace(0, state.size(), etagState(cluster, anew, kFirstGeneration));
+    (void)co_await client.metadata.setXattr(old.inode, name, *value, shard::XattrMode::kReplace);
+    co_return Ok{};
+}
+
 Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, Pace& pace) {
     PacedSource source(reader, pace);
     CO_TRY_OK(co_await appendAll(writer, source));
@@ -113,6 +126,7 @@ Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, 
         if (!again) co_return done.error();
     }
     client.committed(writer.id());
+    co_await renewEtag(client, reader.attributes(), writer.content());
     co_return Ok{};
 }
 

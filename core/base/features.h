@@ -40,6 +40,8 @@ enum class Feature : u32 {
     kKeptEntries = 8, // Followers keep the log entries that another member lacks.
 
     kVolumes = 9, // A cluster can have volumes and named keys, become secure, and rotate its key.
+
+    kObjects = 10, // Shards keep uploads, list names in the order of their bytes, and check the conditions of writes.
 };
 
 constexpr u32 levelFor(Feature feature) { return static_cast<u32>(feature); }

@@ -14,11 +14,12 @@ namespace skua::s3 {
 class Connection {
 public:
     Connection(Ring& ring, int fd, const Certificate& certificate, u64 patience_ns)
-        : ring_(ring), socket_(ring, fd, certificate, patience_ns) {}
+        : ring_(ring), socket_(ring, fd, certificate, patience_ns), https_(certificate != nullptr) {}
 
     // False: the client has gone or stayed silent without beginning a request.
     Task<Outcome<bool>> next();
     Request& request() { return parser_->request(); }
+    std::string origin() { return (https_ ? "https://" : "http://") + request().headers.get("host"); }
     // Bytes of the body; 0 at its end. The first call answers `Expect: 100-continue`, so the caller authorizes before.
     Task<Outcome<std::size_t>> read(std::span<u8> into);
 
@@ -46,6 +47,7 @@ private:
 
     Ring& ring_;
     Socket socket_;
+    const bool https_;
     Buffer input_ = Buffer::allocate(kMostHeadBytes + 4096);
     std::size_t from_ = 0, to_ = 0;
     bool ends_ = false, idle_ = true;

@@ -1,6 +1,7 @@
 // Buckets are the directories at the top of the key's volume.
 #include "s3/ops/payload.h"
 #include "s3/protocol/text.h"
+#include "s3/store/multipart.h"
 
 namespace skua::s3 {
 
@@ -8,19 +9,15 @@ namespace {
 
 constexpr u64 kMostBucketsInPage = 10'000;
 
-Task<Outcome<Attributes>> bucketOf(Call& call) {
-    const std::vector<std::string> none;
-    CO_TRY(const Trail trail, co_await call.tree.follow(call.request.bucket, none));
-    co_return trail.last();
-}
+Task<Outcome<Described>> bucketOf(Call& call) { return call.tree.bucket(call.request.bucket); }
 
 // The first `most` after `after`, with the times when they were made.
 Task<Outcome<std::map<std::string, Wall>>> firstBuckets(Tree& tree, std::string prefix, std::string after, u64 most) {
-    CO_TRY(const Attributes top, co_await tree.root());
-    CO_TRY_OK(co_await tree.need(top, kMayRead));
+    CO_TRY(const Described top, co_await tree.root());
+    CO_TRY_OK(tree.need(top, kMayRead));
     std::map<std::string, Wall> first;
     for (u64 cookie = 0;;) {
-        CO_TRY(const auto some, co_await tree.client.metadata.readDir(top.inode, cookie, 4096, true));
+        CO_TRY(const auto some, co_await tree.client.metadata.readDir(top.attributes.inode, cookie, 4096, true));
         for (const auto& entry : some.entries) {
             cookie = std::max(cookie, entry.cookie);
             if (entry.inode.isDirectory() && entry.attributes && entry.name > after && entry.name.starts_with(prefix) &&
@@ -60,13 +57,13 @@ Answer createBucket(Call& call) {
     CO_TRY(const auto wishes, co_await documentOf(call, "CreateBucketConfiguration"));
     if (wishes && wishes->children.size() > (wishes->child("LocationConstraint") ? 1u : 0u))
         co_return Fault(Why::NotImplemented, "The gateway supports no configuration of a bucket but its location.");
-    const Outcome<Attributes> old = co_await bucketOf(call);
+    const Outcome<Described> old = co_await bucketOf(call);
     if (!old) {
         CO_TRY_OK(checkNewBucketName(name));
-        CO_TRY(const Attributes top, co_await call.tree.root());
+        CO_TRY(const Described top, co_await call.tree.root());
         CO_TRY(const auto made, co_await call.tree.makeDirectory(top, name, Kind::kPlain));
         if (made) co_return Response{200, {{"Location", "/" + name}}};
-        const Outcome<Attributes> other = co_await bucketOf(call);
+        const Outcome<Described> other = co_await bucketOf(call);
         if (other.is(Why::NoSuchBucket)) co_return Fault(Why::KeyConflict, "A file has the name of this bucket.");
     }
     co_return Fault(Why::BucketAlreadyOwnedByYou, "The bucket '" + name + "' exists already.");
@@ -78,12 +75,19 @@ Answer headBucket(Call& call) {
 }
 
 Answer deleteBucket(Call& call) {
-    CO_TRY(const Attributes bucket, co_await bucketOf(call));
-    CO_TRY(const Attributes top, co_await call.tree.root());
-    CO_TRY(const bool removed, co_await call.tree.removeIfBare(top, call.request.bucket, bucket));
+    CO_TRY(const Described bucket, co_await bucketOf(call));
+    CO_TRY(const Described top, co_await call.tree.root());
+    // As in S3, unfinished uploads do not keep a bucket that has no objects.
+    CO_TRY_OK(call.tree.needToRemove(top, bucket.attributes));
+    CO_TRY(bool removed, co_await call.tree.isBare(bucket.attributes.inode));
+    if (removed) {
+        CO_TRY_OK(co_await abortAllUploads(call.tree, call.request.bucket));
+        CO_TRY(removed, co_await call.tree.removeIfBare(top, call.request.bucket, bucket));
+    }
     if (removed) co_return Response{204};
-    co_return Fault(Why::BucketNotEmpty,
-                    "The bucket is not empty. It may have uploads, or files that S3 does not list, such as symbolic links.");
+    co_return Fault(
+        Why::BucketNotEmpty,
+        "The bucket is not empty. It may have other users' uploads, or files that S3 does not list, such as symbolic links.");
 }
 
 Answer getBucketLocation(Call& call) {

@@ -16,12 +16,12 @@ struct Call {
     const std::string& key_name;
     std::optional<SignatureChain> chain;
     Offload& helpers;
-    Room& room;
-    u64 memory = 0; // of the room; the worker gives it back
+    Rooms& rooms;
+    u64 memory = 0; // of the room for reading; the worker gives it back
 
-    // Before the bytes of an object are moved.
+    // Before an object or a document is read.
     Task<Outcome<>> reserve(u64 size) {
-        if (size > kSmallObject) { CO_TRY(memory, co_await room.take(size)); }
+        if (size > kSmallObject) { CO_TRY(memory, co_await rooms.reading.take(std::min(Room::kMostForOne, 3 * size))); }
         co_return Ok{};
     }
     // S3 has accounts, and a cluster has none. So all that a key reaches is shown as its own.
@@ -38,6 +38,12 @@ Answer headBucket(Call& call);
 Answer deleteBucket(Call& call);
 Answer getBucketLocation(Call& call);
 Answer getBucketVersioning(Call& call);
+// cors.cc
+Answer getBucketCors(Call& call);
+Answer putBucketCors(Call& call);
+Answer deleteBucketCors(Call& call);
+// The headers for a request from a web page, or for the preflight of one. None: the bucket's rules do not permit it.
+Task<Outcome<std::optional<Pairs>>> corsHeadersFor(Tree& tree, const Request& request);
 // list.cc
 Answer listObjectsV1(Call& call);
 Answer listObjectsV2(Call& call);
@@ -47,6 +53,14 @@ Answer getObject(Call& call); // also for HEAD
 // put.cc
 Answer putObject(Call& call);
 Answer copyObject(Call& call);
+Answer uploadPart(Call& call);
+Answer uploadPartCopy(Call& call);
+// multipart.cc
+Answer createMultipartUpload(Call& call);
+Answer completeMultipartUpload(Call& call);
+Answer abortMultipartUpload(Call& call);
+Answer listParts(Call& call);
+Answer listMultipartUploads(Call& call);
 // delete.cc
 Answer deleteObject(Call& call);
 Answer deleteObjects(Call& call);
@@ -55,6 +69,9 @@ Answer getObjectTagging(Call& call);
 Answer putObjectTagging(Call& call);
 Answer deleteObjectTagging(Call& call);
 
+inline constexpr u64 kLargestObject = u64{5} << 40;
+// With the description and the conditions in these headers.
+Outcome<NewObject> newObjectOf(const std::string& bucket, const std::string& key, const Pairs& headers);
 // Objects have only the version "null", as in a bucket that has never had versioning.
 Outcome<> checkVersion(std::string_view id);
 

@@ -43,8 +43,7 @@ Answer deleteObject(Call& call) {
 }
 
 Answer deleteObjects(Call& call) {
-    const std::vector<std::string> none;
-    CO_TRY_OK(co_await call.tree.follow(call.request.bucket, none));
+    CO_TRY_OK(co_await call.tree.bucket(call.request.bucket));
     CO_TRY(const auto document, co_await documentOf(call, "Delete"));
     if (!document) co_return malformedXml("it is empty");
     std::vector<Deletion> all;

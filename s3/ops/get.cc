@@ -51,8 +51,7 @@ Answer getObject(Call& call) {
         response.headers.set("Content-Range",
                              fmt::format("bytes {}-{}/{}", range.offset, range.offset + length - 1, object.size()));
     } else if (object.seal.checksum && lowered(request.headers.get("x-amz-checksum-mode")) == "enabled") {
-        response.headers.set(object.seal.checksum->header(), base64Of(object.seal.checksum->digest));
-        response.headers.set("x-amz-checksum-type", "FULL_OBJECT");
+        object.seal.checksum->addTo(response.headers);
     }
     if (request.method == "HEAD") range.length = 0;
     CO_TRY_OK(co_await call.reserve(range.length));

@@ -6,7 +6,7 @@ namespace skua::s3 {
 
 namespace {
 
-constexpr u64 kLeastPiece = 4096, kMostPiece = 1u << 20, kWorthHelper = 64u << 10;
+constexpr u64 kLeastPiece = 4096, kMostPiece = 128u << 10, kWorthHelper = 64u << 10;
 
 Fault wrongLength() { return {Why::IncompleteBody, "The body does not have as many bytes as its header says."}; }
 
@@ -45,9 +45,19 @@ Task<std::map<Algorithm, std::string>> Sums::digests() {
     co_return all;
 }
 
+Outcome<Seal> verifiedSeal(const Claimed& claimed, std::map<Algorithm, std::string> digests) {
+    if (!claimed.sha256.empty() && claimed.sha256 != digests[Algorithm::kSha256])
+        return Fault(Why::XAmzContentSHA256Mismatch, "The body does not match x-amz-content-sha256.");
+    if (!claimed.md5.empty() && claimed.md5 != digests[Algorithm::kMd5])
+        return Fault(Why::BadDigest, "The body does not match Content-MD5.");
+    if (claimed.checksum && claimed.checksum->digest != digests[claimed.checksum->algorithm])
+        return Fault(Why::BadDigest, "The body does not match its " + claimed.checksum->name() + " checksum.");
+    return Seal{Seal::ofMd5(digests[Algorithm::kMd5]).etag, claimed.checksum};
+}
+
 Outcome<std::optional<u64>> Payload::begin(u64 most, const Fault& too_long) {
     const Request& request = call_.request;
-    TRY(claimed_, claimedBy(request));
+    TRY(claimed_, claimedBy(request, ownChecksum_));
     TRY(decoder_, ChunkDecoder::of(request, call_.chain));
     if (!decoder_ && (request.headers.has("x-amz-trailer") || request.headers.has("x-amz-decoded-content-length")))
         return Fault(Why::InvalidRequest, "An aws-chunked body needs a header x-amz-content-sha256 that begins with STREAMING-.");
@@ -60,6 +70,14 @@ Outcome<std::optional<u64>> Payload::begin(u64 most, const Fault& too_long) {
     if (!claimed_.sha256.empty()) sums_.want(Algorithm::kSha256);
     if (claimed_.checksum) sums_.want(claimed_.checksum->algorithm);
     return length_;
+}
+
+Outcome<> Payload::want(Algorithm algorithm) {
+    if (claimed_.checksum && claimed_.checksum->algorithm != algorithm)
+        return Fault(Why::InvalidRequest, "The part has another kind of checksum than its upload was created with.");
+    wanted_ = algorithm;
+    sums_.want(algorithm);
+    return Ok{};
 }
 
 // It fills a piece before it gives it out, because each piece costs a trip to a helper.
@@ -93,19 +111,14 @@ Task<Outcome<>> Payload::verify() {
     }
     if (length_ && decoded_ != *length_) co_return wrongLength();
     auto digests = co_await sums_.digests();
-    if (!claimed_.sha256.empty() && claimed_.sha256 != digests[Algorithm::kSha256])
-        co_return Fault(Why::XAmzContentSHA256Mismatch, "The body does not match x-amz-content-sha256.");
-    if (!claimed_.md5.empty() && claimed_.md5 != digests[Algorithm::kMd5])
-        co_return Fault(Why::BadDigest, "The body does not match Content-MD5.");
-    if (checksum && checksum->digest != digests[checksum->algorithm])
-        co_return Fault(Why::BadDigest, "The body does not match its " + checksum->name() + " checksum.");
-    seal_ = Seal::ofMd5(digests[Algorithm::kMd5]);
-    seal_.checksum = checksum;
+    CO_TRY(seal_, verifiedSeal(claimed_, digests));
+    if (wanted_) seal_.checksum = Checksum{*wanted_, digests[*wanted_]};
     co_return Ok{};
 }
 
-Task<Outcome<std::optional<Element>>> documentOf(Call& call, std::string_view root) {
+Task<Outcome<std::optional<Element>>> documentOf(Call& call, std::string_view root, bool own_checksum) {
     Payload payload(call);
+    if (!own_checksum) payload.ignoreChecksumHeaders();
     const Outcome<std::string> text = co_await textOf(call, payload);
     co_await payload.settle();
     CO_TRY_OK(text);

@@ -22,11 +22,16 @@ private:
     std::map<Algorithm, Sum> sums_;
     TaskGroup adding_;
 };
+Outcome<Seal> verifiedSeal(const Claimed& claimed, std::map<Algorithm, std::string> digests);
 
 // `co_await settle()` before it is destroyed.
 class Payload final : public Upload {
 public:
     explicit Payload(Call& call) : call_(call), sums_(call.helpers) {}
+    // Before begin(): the request's x-amz-checksum headers describe something else than its body.
+    void ignoreChecksumHeaders() { ownChecksum_ = false; }
+    // After begin(): the seal gets this checksum, also if the request has none.
+    Outcome<> want(Algorithm algorithm);
     // Checks the headers, and returns the number of decoded bytes if they say it. It refuses more than `most` with `too_long`.
     Outcome<std::optional<u64>> begin(u64 most, const Fault& too_long);
     Task<Outcome<Buffer>> next() override;
@@ -43,11 +48,12 @@ private:
     std::optional<u64> length_;
     std::optional<Fault> tooLong_;
     u64 most_ = 0, decoded_ = 0;
-    bool ended_ = false;
+    bool ended_ = false, ownChecksum_ = true;
+    std::optional<Algorithm> wanted_;
     Seal seal_;
 };
 
 // The XML document in the body. None: the body is empty.
-Task<Outcome<std::optional<Element>>> documentOf(Call& call, std::string_view root);
+Task<Outcome<std::optional<Element>>> documentOf(Call& call, std::string_view root, bool own_checksum = true);
 
 } // namespace skua::s3

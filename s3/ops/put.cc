@@ -1,45 +1,63 @@
-// PutObject and CopyObject.
+// The operations that bring bytes: PutObject and UploadPart, and their copying forms.
 #include "s3/ops/payload.h"
+#include "s3/ops/spool.h"
 #include "s3/protocol/text.h"
+#include "s3/store/multipart.h"
 
 namespace skua::s3 {
 
 namespace {
 
-constexpr u64 kLargestObject = u64{5} << 40, kBlankEvery = 5 * kSecond;
+constexpr u64 kBlankEvery = 5 * kSecond;
 
 Fault tooLarge() { return {Why::EntityTooLarge, "One request can write at most 5 TiB."}; }
 
-Outcome<NewObject> newObjectOf(const Request& request) {
-    TRY(Description description, Description::of(request.headers));
-    const auto none_match = request.headers.find("if-none-match");
-    if (none_match.value_or("*") != "*")
-        return Fault(Why::NotImplemented, "A write supports If-None-Match only with the value *.");
-    return NewObject{request.bucket, request.key, std::move(description), 0, !none_match};
+Fault partTooLarge() { return {Why::EntityTooLarge, "A part has at most 5 GiB."}; }
+Fault noLength() { return {Why::MissingContentLength, "The request needs Content-Length or x-amz-decoded-content-length."}; }
+
+Response responseWith(const Seal& seal) {
+    Response response{200, {{"ETag", seal.etag}}};
+    if (seal.checksum) seal.checksum->addTo(response.headers);
+    return response;
 }
 
 Answer storePayload(Call& call, Payload& payload) {
-    CO_TRY(NewObject object, newObjectOf(call.request));
+    CO_TRY(NewObject object, newObjectOf(call.request.bucket, call.request.key, call.request.headers));
     CO_TRY(const auto length, payload.begin(kLargestObject, tooLarge()));
-    if (!length) co_return Fault(Why::MissingContentLength, "The request needs Content-Length or x-amz-decoded-content-length.");
+    if (!length) co_return noLength();
     object.size = *length;
-    CO_TRY_OK(co_await call.reserve(object.size));
-    CO_TRY_OK(co_await storeObject(call.tree, object, payload));
-    const Seal seal = payload.seal();
-    Response response{200, {{"ETag", seal.etag}}};
-    if (seal.checksum) {
-        response.headers.set(seal.checksum->header(), base64Of(seal.checksum->digest));
-        response.headers.set("x-amz-checksum-type", "FULL_OBJECT");
-    }
-    co_return response;
+    Spool spool(call, payload, length);
+    CO_TRY_OK(co_await storeObject(call.tree, object, spool));
+    co_return responseWith(payload.seal());
+}
+
+Outcome<u32> partNumberOf(const Request& request) {
+    const u64 number = numberOf(request.query.get("partNumber")).value_or(0);
+    if (number < 1 || number > client::kMostParts) return Fault(Why::InvalidArgument, "partNumber must be 1 to 10000.");
+    return static_cast<u32>(number);
+}
+
+Task<Outcome<UploadInfo>> uploadOf(Call& call) {
+    return findUpload(call.tree, call.request.bucket, call.request.key, call.request.query.get("uploadId"), 0, 0);
+}
+
+Answer storePayloadAsPart(Call& call, Payload& payload) {
+    CO_TRY(const u32 number, partNumberOf(call.request));
+    CO_TRY(const auto length, payload.begin(kLargestPart, partTooLarge()));
+    if (!length) co_return noLength();
+    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
+    if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(payload.want(wanted->algorithm));
+    Spool spool(call, payload, length);
+    CO_TRY_OK(co_await storePart(call.tree, upload, number, *length, spool));
+    co_return responseWith(payload.seal());
 }
 
 // The bytes of another object. `co_await settle()` before it is destroyed.
 class Copy final : public Upload {
 public:
-    Copy(Call& call, Object& from, std::optional<Checksum> checksum)
-        : call_(call), from_(from), sums_(call.helpers), rest_{0, from.size()}, told_(call.tree.client.clock.now()) {
-        seal_.checksum = std::move(checksum);
+    Copy(Call& call, Object& from, Range range, std::optional<Checksum> checksum)
+        : call_(call), from_(from), sums_(call.helpers), rest_(range), told_(call.tree.client.clock.now()) {
+        if (checksum) seal_.checksum = Checksum{checksum->algorithm, {}};
         sums_.want(Algorithm::kMd5);
         if (seal_.checksum) sums_.want(seal_.checksum->algorithm);
     }
@@ -93,15 +111,64 @@ Outcome<bool> replaces(const Request& request, const std::string& directive) {
     return value == "REPLACE";
 }
 
-Response resultOfCopy(const Seal& seal, Wall modified) {
-    Xml xml("CopyObjectResult");
+Task<Outcome<Object>> openSource(Call& call, Request source) {
+    CO_TRY(Object from, co_await openObject(call.tree, source.bucket, source.key));
+    if (judge(call.request.headers, "x-amz-copy-source-", from.validators()) != Verdict::kRead) co_return conditionFailed();
+    co_return std::move(from);
+}
+
+Outcome<Range> rangeToCopy(const Request& request, u64 size) {
+    const auto header = request.headers.find("x-amz-copy-source-range");
+    if (!header) return Range{0, size};
+    const auto ends = splitAt(header->starts_with("bytes=") ? std::string_view(*header).substr(6) : "", '-');
+    const auto first = numberOf(ends.front()), last = numberOf(ends.back());
+    if (ends.size() != 2 || !first || !last || *first > *last)
+        return Fault(Why::InvalidArgument, "x-amz-copy-source-range must be bytes=FIRST-LAST.");
+    if (*last >= size) return Fault(Why::InvalidRange, "The range ends after the source's " + std::to_string(size) + " bytes.");
+    return Range{*first, *last - *first + 1};
+}
+
+Response resultOfCopy(const Seal& seal, Wall modified, std::string_view root = "CopyObjectResult") {
+    Xml xml(root);
     xml.add("LastModified", isoDate(modified.value / kSecond)).add("ETag", seal.etag);
     const std::string name = seal.checksum ? "Checksum" + seal.checksum->name() : "";
-    if (seal.checksum) xml.add(name, base64Of(seal.checksum->digest));
+    if (seal.checksum) xml.add(name, seal.checksum->text());
     return xml.response();
 }
 
 } // namespace
+
+Outcome<NewObject> newObjectOf(const std::string& bucket, const std::string& key, const Pairs& headers) {
+    TRY(Description description, Description::of(headers));
+    const auto none_match = headers.find("if-none-match");
+    if (none_match.value_or("*") != "*")
+        return Fault(Why::NotImplemented, "A write supports If-None-Match only with the value *.");
+    return NewObject{bucket, key, std::move(description), 0, !none_match, headers.find("if-match")};
+}
+
+Answer uploadPart(Call& call) {
+    Payload payload(call);
+    const Outcome<Response> response = co_await storePayloadAsPart(call, payload);
+    co_await payload.settle();
+    co_return response;
+}
+
+Answer uploadPartCopy(Call& call) {
+    CO_TRY(const u32 number, partNumberOf(call.request));
+    CO_TRY(const Request source, sourceOf(call.request));
+    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
+    CO_TRY(Object from, co_await openSource(call, source));
+    CO_TRY(const Range range, rangeToCopy(call.request, from.size()));
+    if (range.length > kLargestPart) co_return partTooLarge();
+    CO_TRY_OK(co_await call.reserve(range.length));
+    if (from.reader) from.reader->setReadAhead(range.length / 2);
+    Copy copy(call, from, range, checksumWantedFor(upload));
+    Spool spool(call, copy, range.length);
+    const Outcome<> stored = co_await storePart(call.tree, upload, number, range.length, spool);
+    co_await copy.settle();
+    CO_TRY_OK(stored);
+    co_return resultOfCopy(copy.seal(), call.tree.client.clock.wall(), "CopyPartResult");
+}
 
 Answer putObject(Call& call) {
     Payload payload(call);
@@ -112,7 +179,7 @@ Answer putObject(Call& call) {
 
 Answer copyObject(Call& call) {
     const Request& request = call.request;
-    CO_TRY(NewObject object, newObjectOf(request));
+    CO_TRY(NewObject object, newObjectOf(request.bucket, request.key, request.headers));
     CO_TRY(const Request source, sourceOf(request));
     CO_TRY(const bool new_headers, replaces(request, "x-amz-metadata-directive"));
     CO_TRY(const bool new_tags, replaces(request, "x-amz-tagging-directive"));
@@ -120,24 +187,25 @@ Answer copyObject(Call& call) {
     const auto checksum = Checksum::named("x-amz-checksum-" + lowered(algorithm.value_or("")));
     if (algorithm && !checksum) co_return Fault(Why::NotImplemented, "The gateway does not know this x-amz-checksum-algorithm.");
 
-    CO_TRY(Object from, co_await openObject(call.tree, source.bucket, source.key));
-    if (judge(request.headers, "x-amz-copy-source-", from.validators()) != Verdict::kRead) co_return conditionFailed();
+    CO_TRY(Object from, co_await openSource(call, source));
     if (!new_headers) object.description.headers = from.description.headers;
     if (!new_tags) object.description.tags = from.description.tags;
     CO_TRY_OK(object.description.check());
     object.size = from.size();
     if (object.size > kLargestObject) co_return tooLarge();
 
-    if (source.bucket == request.bucket && source.key == request.key && object.replaces && !checksum) {
+    if (source.bucket == request.bucket && source.key == request.key && object.replaces && !object.if_match && !checksum) {
         if (!new_headers)
             co_return Fault(Why::InvalidRequest, "A copy of an object onto itself needs x-amz-metadata-directive: REPLACE.");
         CO_TRY_OK(co_await describeObject(call.tree, from, object.description));
-        CO_TRY(const Attributes now, co_await call.tree.files.utimes(from.attributes.inode, from.attributes.atime, std::nullopt));
+        CO_TRY(const Attributes now,
+               co_await call.tree.files.utimes(from.inode.attributes.inode, from.inode.attributes.atime, std::nullopt));
         co_return resultOfCopy(from.seal, now.mtime);
     }
-    CO_TRY_OK(co_await call.reserve(2 * object.size));
-    Copy copy(call, from, checksum ? checksum : from.seal.checksum);
-    const Outcome<Attributes> made = co_await storeObject(call.tree, object, copy);
+    CO_TRY_OK(co_await call.reserve(object.size));
+    Copy copy(call, from, {0, object.size}, checksum ? checksum : from.seal.checksum);
+    Spool spool(call, copy, object.size);
+    const Outcome<Attributes> made = co_await storeObject(call.tree, object, spool);
     co_await copy.settle();
     CO_TRY_OK(made);
     co_return resultOfCopy(copy.seal(), made->mtime);

@@ -14,6 +14,11 @@ constexpr Route kRoutes[] = {
     {"ListBuckets", "GET", Scope::kService, "", listBuckets, "prefix max-buckets continuation-token"},
     {"GetBucketLocation", "GET", Scope::kBucket, "location", getBucketLocation},
     {"GetBucketVersioning", "GET", Scope::kBucket, "versioning", getBucketVersioning},
+    {"GetBucketCors", "GET", Scope::kBucket, "cors", getBucketCors},
+    {"PutBucketCors", "PUT", Scope::kBucket, "cors", putBucketCors},
+    {"DeleteBucketCors", "DELETE", Scope::kBucket, "cors", deleteBucketCors},
+    {"ListMultipartUploads", "GET", Scope::kBucket, "uploads", listMultipartUploads,
+     "prefix delimiter max-uploads encoding-type key-marker upload-id-marker"},
     {"ListObjectVersions", "GET", Scope::kBucket, "versions", listObjectVersions,
      "prefix delimiter max-keys encoding-type key-marker version-id-marker"},
     {"ListObjectsV2", "GET", Scope::kBucket, "list-type", listObjectsV2,
@@ -26,11 +31,20 @@ constexpr Route kRoutes[] = {
     {"GetObjectTagging", "GET", Scope::kObject, "tagging", getObjectTagging, "versionId"},
     {"PutObjectTagging", "PUT", Scope::kObject, "tagging", putObjectTagging, "versionId"},
     {"DeleteObjectTagging", "DELETE", Scope::kObject, "tagging", deleteObjectTagging, "versionId"},
+    {"CreateMultipartUpload", "POST", Scope::kObject, "uploads", createMultipartUpload, "",
+     "x-amz-meta- x-amz-tagging x-amz-checksum-type"},
+    {"UploadPartCopy", "PUT", Scope::kObject, "uploadId x-amz-copy-source", uploadPartCopy, "partNumber",
+     "x-amz-copy-source-if- x-amz-copy-source-range"},
+    {"UploadPart", "PUT", Scope::kObject, "uploadId", uploadPart, "partNumber"},
+    {"CompleteMultipartUpload", "POST", Scope::kObject, "uploadId", completeMultipartUpload, "",
+     "if-match if-none-match x-amz-checksum-type x-amz-mp-object-size"},
+    {"AbortMultipartUpload", "DELETE", Scope::kObject, "uploadId", abortMultipartUpload},
+    {"ListParts", "GET", Scope::kObject, "uploadId", listParts, "max-parts part-number-marker"},
     {"GetObject", "GET", Scope::kObject, "", getObject, kReadParameters, kReadHeaders},
     {"HeadObject", "HEAD", Scope::kObject, "", getObject, kReadParameters, kReadHeaders},
     {"CopyObject", "PUT", Scope::kObject, "x-amz-copy-source", copyObject, "",
-     "if-none-match x-amz-meta- x-amz-tagging x-amz-copy-source-if- x-amz-metadata-directive x-amz-tagging-directive"},
-    {"PutObject", "PUT", Scope::kObject, "", putObject, "", "if-none-match x-amz-meta- x-amz-tagging"},
+     "if-match if-none-match x-amz-meta- x-amz-tagging x-amz-copy-source-if- x-amz-metadata-directive x-amz-tagging-directive"},
+    {"PutObject", "PUT", Scope::kObject, "", putObject, "", "if-match if-none-match x-amz-meta- x-amz-tagging"},
     {"DeleteObject", "DELETE", Scope::kObject, "", deleteObject, "versionId", "if-match"},
 };
 
@@ -57,7 +71,7 @@ bool isUnderstood(const Route& route, std::string_view name, std::string_view va
         !isAmong(name, "if-match if-none-match if-modified-since if-unmodified-since content-range"))
         return true;
     const auto harmless = [&](const auto& known) { return known.first == name && isAmong(lowered(value), known.second); };
-    return name == route.marker || isAmong(name, route.headers) || isAmong(name, kAlwaysKnown) || Checksum::named(name) ||
+    return isAmong(name, route.markers) || isAmong(name, route.headers) || isAmong(name, kAlwaysKnown) || Checksum::named(name) ||
            std::ranges::any_of(kKnownValues, harmless);
 }
 
@@ -69,21 +83,20 @@ Outcome<> checkVersion(std::string_view id) {
 }
 
 Outcome<const Route*> routeOf(const Request& request) {
-    if (request.query.has("uploads") || request.query.has("uploadId"))
-        return Fault(Why::NotImplemented,
-                     "The gateway has no multipart uploads. Raise the client's threshold for them; one PUT can have 5 TiB.");
     if (request.headers.has("x-amz-security-token"))
         return Fault(Why::InvalidToken, "The gateway knows no session tokens. Unset AWS_SESSION_TOKEN.");
     const Scope scope = request.bucket.empty() ? Scope::kService : request.key.empty() ? Scope::kBucket : Scope::kObject;
     const Route* const route = std::ranges::find_if(kRoutes, [&](const Route& one) {
-        const Pairs& marked = one.marker.starts_with("x-amz-") ? request.headers : request.query;
-        return one.method == request.method && one.scope == scope && (one.marker.empty() || marked.has(one.marker));
+        const auto given = [&](std::string_view name) {
+            return name.empty() || (name.starts_with("x-amz-") ? request.headers : request.query).has(name);
+        };
+        return one.method == request.method && one.scope == scope && std::ranges::all_of(splitAt(one.markers, ' '), given);
     });
     if (route == std::end(kRoutes))
         return Fault(request.method == "POST" ? Why::NotImplemented : Why::MethodNotAllowed,
                      "The gateway has no such operation.");
     for (const auto& [name, _] : request.query)
-        if (name != route->marker && name != "x-id" && !isAmong(name, route->parameters))
+        if (!isAmong(name, route->markers) && name != "x-id" && !isAmong(name, route->parameters))
             return Fault(Why::NotImplemented, "The gateway does not support the parameter '" + name + "' here.");
     for (const auto& [name, value] : request.headers)
         if (!isUnderstood(*route, name, value))

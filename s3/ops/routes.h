@@ -11,7 +11,7 @@ enum class Scope : u8 { kService, kBucket, kObject };
 struct Route {
     std::string_view name, method;
     Scope scope;
-    std::string_view marker; // the parameter or header that chooses it; empty: it needs none
+    std::string_view markers; // the parameters and headers that choose it, separated by spaces
     Answer (*run)(Call&);
     // What it understands, separated by spaces. A name that ends with '-' stands for all that begin so.
     std::string_view parameters{}, headers{};

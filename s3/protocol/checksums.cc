@@ -18,13 +18,14 @@ constexpr std::array<AlgorithmRow, 6> kAlgorithms{
     {{"MD5", 16}, {"SHA1", 20}, {"SHA256", 32}, {"CRC32", 4}, {"CRC32C", 4}, {"CRC64NVME", 8}}};
 const AlgorithmRow& rowOf(Algorithm algorithm) { return kAlgorithms[static_cast<std::size_t>(algorithm)]; }
 
+constexpr u64 kNvmePolynomial = 0x9a6c9329ac4bc9b5;
 // ISA-L lacks this polynomial. Table n advances a byte that has n more bytes behind it.
 constexpr auto kNvmeTables = [] {
     std::array<std::array<u64, 256>, 8> tables{};
     for (u64 byte = 0; byte < 256; byte++) {
         u64 crc = byte;
         for (auto& table : tables) {
-            for (int bit = 0; bit < 8; bit++) crc = crc >> 1 ^ (crc & 1 ? 0x9a6c9329ac4bc9b5 : 0);
+            for (int bit = 0; bit < 8; bit++) crc = crc >> 1 ^ (crc & 1 ? kNvmePolynomial : 0);
             table[byte] = crc;
         }
     }
@@ -41,6 +42,12 @@ u64 crc64Nvme(u64 before, std::string_view bytes) {
     }
     for (const char c : bytes) crc = crc >> 8 ^ kNvmeTables[0][(crc ^ static_cast<u8>(c)) & 0xff];
     return ~crc;
+}
+
+std::string bytesOfCrc(u64 crc, std::size_t bytes) {
+    std::string out(bytes, '\0');
+    for (std::size_t n = 0; n < bytes; n++) out[bytes - 1 - n] = static_cast<char>(crc >> 8 * n);
+    return out;
 }
 
 // Fetched once, because OpenSSL takes a lock for that. Null: it is a CRC.
@@ -86,10 +93,9 @@ void Sum::add(std::string_view bytes) {
 }
 
 std::string Sum::digest() {
+    if (!context_) return bytesOfCrc(crc_, rowOf(algorithm_).bytes);
     std::string out(rowOf(algorithm_).bytes, '\0');
-    if (context_) CHECK(EVP_DigestFinal_ex(context_.get(), reinterpret_cast<u8*>(out.data()), nullptr) == 1);
-    else
-        for (std::size_t n = 0; n < out.size(); n++) out[out.size() - 1 - n] = static_cast<char>(crc_ >> 8 * n);
+    CHECK(EVP_DigestFinal_ex(context_.get(), reinterpret_cast<u8*>(out.data()), nullptr) == 1);
     return out;
 }
 
@@ -97,6 +103,32 @@ std::string digestOf(Algorithm algorithm, std::string_view bytes) {
     Sum sum(algorithm);
     sum.add(bytes);
     return sum.digest();
+}
+
+// The first CRC is multiplied by x^(8 * second_bytes), modulo the polynomial. The highest bit stands for x^0.
+std::string joinedCrc(Algorithm algorithm, std::string_view first, std::string_view second, u64 second_bytes) {
+    const u64 polynomial = algorithm == Algorithm::kCrc32    ? 0xedb88320
+                           : algorithm == Algorithm::kCrc32c ? 0x82f63b78
+                                                             : kNvmePolynomial;
+    const std::size_t bytes = rowOf(algorithm).bytes;
+    const u64 one = u64{1} << (8 * bytes - 1);
+    const auto times = [&](u64 a, u64 b) {
+        u64 product = 0;
+        for (u64 bit = one; bit != 0; bit >>= 1, b = b >> 1 ^ (b & 1 ? polynomial : 0))
+            if (a & bit) product ^= b;
+        return product;
+    };
+    u64 crc = numberOf(hexOf(first), 16).value_or(0);
+    for (u64 power = one >> 8; second_bytes != 0; second_bytes >>= 1, power = times(power, power))
+        if (second_bytes & 1) crc = times(crc, power);
+    return bytesOfCrc(crc ^ numberOf(hexOf(second), 16).value_or(0), bytes);
+}
+
+std::string Checksum::text() const { return base64Of(digest) + (parts == 0 ? "" : "-" + std::to_string(parts)); }
+
+void Checksum::addTo(Pairs& headers) const {
+    headers.set(header(), text());
+    headers.set("x-amz-checksum-type", type());
 }
 
 std::string Checksum::name() const { return std::string(rowOf(algorithm).name); }
@@ -116,7 +148,7 @@ std::optional<Checksum> Checksum::parse(std::string_view header, std::string_vie
     return Checksum{checksum->algorithm, *digest};
 }
 
-Outcome<Claimed> claimedBy(const Request& request) {
+Outcome<Claimed> claimedBy(const Request& request, bool with_checksum) {
     Claimed claimed;
     if (const auto md5 = request.headers.find("content-md5")) {
         claimed.md5 = fromBase64(*md5).value_or("");
@@ -131,7 +163,7 @@ Outcome<Claimed> claimedBy(const Request& request) {
         for (std::size_t at = 0; at < sha256.size(); at += 2)
             claimed.sha256 += static_cast<char>(numberOf(sha256.substr(at, 2), 16).value_or(0));
     }
-    TRY(claimed.checksum, checksumIn(request.headers));
+    if (with_checksum) { TRY(claimed.checksum, checksumIn(request.headers)); }
     return claimed;
 }
 

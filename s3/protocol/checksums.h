@@ -25,11 +25,19 @@ private:
 };
 std::string digestOf(Algorithm algorithm, std::string_view bytes);
 
+inline bool isCrc(Algorithm algorithm) { return algorithm >= Algorithm::kCrc32; }
+// The CRC of two texts, one after the other.
+std::string joinedCrc(Algorithm algorithm, std::string_view first, std::string_view second, u64 second_bytes);
+
 // What a header x-amz-checksum-NAME says.
 struct Checksum {
     Algorithm algorithm{};
     std::string digest; // empty: a trailer will bring it
+    u64 parts = 0;      // It is the digest of the digests of so many parts. 0: it is that of the bytes.
 
+    std::string text() const;
+    const char* type() const { return parts == 0 ? "FULL_OBJECT" : "COMPOSITE"; }
+    void addTo(Pairs& headers) const;
     std::string header() const;
     std::string name() const; // "CRC32"
     // None: that is no such header. The second also gives none for a malformed value.
@@ -42,6 +50,6 @@ struct Claimed {
     std::string md5, sha256; // digests; empty: it does not say
     std::optional<Checksum> checksum;
 };
-Outcome<Claimed> claimedBy(const Request& request);
+Outcome<Claimed> claimedBy(const Request& request, bool with_checksum = true);
 
 } // namespace skua::s3

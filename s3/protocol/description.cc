@@ -45,10 +45,6 @@ Outcome<> checkTags(const Pairs& tags) {
     return Ok{};
 }
 
-std::string stateText(ClusterId cluster, ContentId content, Generation generation) {
-    return fmt::format("{:x}.{:x}.{:x}", cluster.value, content.value, generation.value);
-}
-
 } // namespace
 
 bool isContentHeader(std::string_view name) {
@@ -117,18 +113,31 @@ Outcome<Pairs> tagsOf(const Element& tagging) {
 
 Seal Seal::ofMd5(std::string_view digest) { return {'"' + hexOf(digest) + '"'}; }
 
+std::optional<Seal> Seal::parse(std::string_view text) {
+    const auto words = splitAt(text, ' ');
+    if (words[0].empty() || words[0].find_first_not_of("0123456789abcdef-") != text.npos) return std::nullopt;
+    Seal seal{fmt::format("\"{}\"", words[0])};
+    if (words.size() < 3) return seal;
+    const auto halves = splitAt(words[2], '-');
+    seal.checksum = Checksum::parse(words[1], halves[0]);
+    if (seal.checksum && halves.size() > 1) seal.checksum->parts = numberOf(halves[1]).value_or(1);
+    return seal;
+}
+
+std::string Seal::text() const {
+    const std::string bare = etag.substr(1, etag.size() - 2);
+    return checksum ? fmt::format("{} {} {}", bare, checksum->header(), checksum->text()) : bare;
+}
+
 Seal Seal::stored(std::string_view value, ClusterId cluster, const Attributes& file) {
-    const std::string state = stateText(cluster, file.content, file.generation);
-    const auto words = splitAt(value, ' ');
-    if (words.size() < 2 || words[0] != state || words[1].empty() ||
-        words[1].find_first_not_of("0123456789abcdef-") != value.npos)
-        return {'"' + hexOf(digestOf(Algorithm::kMd5, state)) + "-1\""};
-    return {fmt::format("\"{}\"", words[1]), words.size() < 4 ? std::nullopt : Checksum::parse(words[2], words[3])};
+    std::string state = etagState(cluster, file.content, file.generation);
+    if (const auto seal = value.starts_with(state) ? parse(value.substr(state.size())) : std::nullopt) return *seal;
+    state.pop_back();
+    return {'"' + hexOf(digestOf(Algorithm::kMd5, state)) + "-1\""};
 }
 
 std::string Seal::value(ClusterId cluster, ContentId content) const {
-    const std::string text = stateText(cluster, content, kFirstGeneration) + " " + etag.substr(1, etag.size() - 2);
-    return checksum ? fmt::format("{} {} {}", text, checksum->header(), base64Of(checksum->digest)) : text;
+    return etagState(cluster, content, kFirstGeneration) + text();
 }
 
 } // namespace skua::s3

@@ -2,14 +2,15 @@
 // the readers pass over all that is malformed. Pure.
 #pragma once
 
+#include "core/data/etag.h"
 #include "core/data/rows.h"
 #include "s3/protocol/checksums.h"
 #include "s3/protocol/xml.h"
 
 namespace skua::s3 {
 
-inline constexpr const char *kEtagXattr = "user.s3.etag", *kHeadersXattr = "user.s3.headers", *kTagsXattr = "user.s3.tags",
-                            *kKindXattr = "user.s3.kind";
+inline constexpr const char *kHeadersXattr = "user.s3.headers", *kTagsXattr = "user.s3.tags", *kKindXattr = "user.s3.kind",
+                            *kCorsXattr = "user.s3.cors";
 // An inode has 4 KiB for attributes. The rest is for the ETag and an ACL.
 inline constexpr std::size_t kMostUserMetadata = 2048, kMostDescribed = 3584, kMostTags = 10;
 
@@ -36,6 +37,9 @@ struct Seal {
     // If the attribute describes other bytes, the ETag is derived from the file's state, and does not look like an MD5.
     static Seal stored(std::string_view value, ClusterId cluster, const Attributes& file);
     std::string value(ClusterId cluster, ContentId content) const; // for a new content
+    // The same without a state, as a part keeps it. None: the text is malformed.
+    static std::optional<Seal> parse(std::string_view text);
+    std::string text() const;
 };
 
 } // namespace skua::s3

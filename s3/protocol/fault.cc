@@ -30,6 +30,7 @@ Why whyOf(Code code) {
         case Code::TooLarge: return Why::EntityTooLarge;
         case Code::Busy:
         case Code::Locked: return Why::SlowDown;
+        case Code::NotSupported: // The cluster has not reached the level that the gateway needs.
         case Code::NotLeader:
         case Code::Unavailable: return Why::ServiceUnavailable;
         default: return Why::InternalError;

@@ -14,32 +14,42 @@ namespace skua::s3 {
     X(AuthorizationQueryParametersError, 400) \
     X(BadDigest, 400)                         \
     X(EntityTooLarge, 400)                    \
+    X(EntityTooSmall, 400)                    \
     X(IncompleteBody, 400)                    \
     X(InvalidArgument, 400)                   \
     X(InvalidBucketName, 400)                 \
     X(InvalidDigest, 400)                     \
+    X(InvalidPart, 400)                       \
+    X(InvalidPartOrder, 400)                  \
+    X(InvalidPolicyDocument, 400)             \
     X(InvalidRequest, 400)                    \
     X(InvalidTag, 400)                        \
     X(InvalidToken, 400)                      \
     X(InvalidURI, 400)                        \
     X(KeyTooLongError, 400)                   \
+    X(MalformedPOSTRequest, 400)              \
     X(MalformedTrailerError, 400)             \
     X(MalformedXML, 400)                      \
     X(MaxMessageLengthExceeded, 400)          \
+    X(MaxPostPreDataLengthExceededError, 400) \
     X(MetadataTooLarge, 400)                  \
     X(RequestHeaderSectionTooLarge, 400)      \
     X(RequestTimeout, 400)                    \
     X(XAmzContentSHA256Mismatch, 400)         \
     X(AccessDenied, 403)                      \
+    X(AccessForbidden, 403)                   \
     X(InvalidAccessKeyId, 403)                \
     X(QuotaExceeded, 403)                     \
     X(RequestTimeTooSkewed, 403)              \
     X(SignatureDoesNotMatch, 403)             \
     X(NoSuchBucket, 404)                      \
+    X(NoSuchCORSConfiguration, 404)           \
+    X(NoSuchUpload, 404)                      \
     X(NoSuchKey, 404)                         \
     X(MethodNotAllowed, 405)                  \
     X(BucketAlreadyOwnedByYou, 409)           \
     X(BucketNotEmpty, 409)                    \
+    X(ConditionalRequestConflict, 409)        \
     X(KeyConflict, 409)                       \
     X(OperationAborted, 409)                  \
     X(MissingContentLength, 411)              \

@@ -182,6 +182,21 @@ Outcome<Signature> Signature::ofVersion2(const Request& request, u64 now) {
     return signature;
 }
 
+Outcome<Signature> Signature::ofForm(const Pairs& fields) {
+    const bool version2 = fields.has("awsaccesskeyid");
+    if (!version2 && !fields.has("x-amz-credential"))
+        return Fault(Why::AccessDenied, "The form is not signed, and there is no anonymous access.");
+    Signature signature;
+    signature.given_ = fields.get(version2 ? "signature" : "x-amz-signature");
+    signature.keyId_ = fields.get("awsaccesskeyid");
+    signature.time_ = fields.get("x-amz-date");
+    signature.texts_.push_back(fields.get("policy"));
+    if (signature.given_.empty() || !fields.has("policy") || (!version2 && fields.get("x-amz-algorithm") != kVersion4))
+        return Fault(Why::InvalidArgument, "A form needs a policy and its signature.");
+    if (!version2) TRY_OK(signature.takeScope(fields.get("x-amz-credential"), Why::InvalidArgument));
+    return signature;
+}
+
 // A cluster has no regions, so any will do.
 Outcome<> Signature::takeScope(std::string_view credential, Why malformed) {
     const auto parts = splitAt(credential, '/');

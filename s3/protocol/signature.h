@@ -1,4 +1,4 @@
-// Signatures of requests: version 4 in a header or a URL, and version 2 in a URL. Pure.
+// Signatures of requests: version 4 in a header or a URL, version 2 in a URL, and both in a form. Pure.
 //
 //   TRY(Signature signature, Signature::of(request, now));      the caller finds the secrets of signature.keyId()
 //   if (signature.isBy(secret)) ...                             signature.chain() then checks the chunks of the body
@@ -32,6 +32,8 @@ public:
     // Checks all that needs no secret. It moves the headers that a signed URL has in its query to the request's headers, and
     // removes the signature's own parameters.
     static Outcome<Signature> of(Request& request, u64 now);
+    // Of the policy among the fields of a POST form, in either version.
+    static Outcome<Signature> ofForm(const Pairs& fields);
 
     const std::string& keyId() const { return keyId_; }
     bool isBy(const std::string& secret) const;

@@ -5,7 +5,7 @@
 
 namespace skua::s3 {
 
-inline constexpr std::size_t kMostXmlBytes = 4u << 20, kMostXmlElements = 10'000, kMostXmlDepth = 8;
+inline constexpr std::size_t kMostXmlBytes = 4u << 20, kMostXmlElements = 50'000, kMostXmlDepth = 8;
 inline constexpr std::string_view kXmlDeclaration = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n";
 
 // Writes a document. Names are the caller's constants; all values are escaped.
@@ -31,6 +31,7 @@ struct Element {
     std::string name, text;
     std::vector<Element> children;
     const Element* child(std::string_view wanted) const;
+    std::string textOf(std::string_view wanted) const { return child(wanted) ? child(wanted)->text : ""; }
 };
 // It expands no entities but XML's own.
 Outcome<Element> parseXml(std::string_view text, std::string_view root);

@@ -46,6 +46,20 @@ Outcome<Accounts::Match> Accounts::match(const Signature& signature) const {
     return Fault(Why::SignatureDoesNotMatch, "The signature is wrong. Check the secret key; it changes when the key is rotated.");
 }
 
+std::vector<net::KeyRow> Accounts::keyOfEachVolume(std::size_t most) const {
+    std::vector<net::KeyRow> chosen;
+    const auto known = feed_.known();
+    if (!known) return chosen;
+    for (const net::KeyRow& key : known->list.keys) {
+        if (key.state != net::KeyState::kActive) continue;
+        const auto same = std::ranges::find(chosen, key.limits.volume, [](const net::KeyRow& one) { return one.limits.volume; });
+        if (same == chosen.end()) chosen.push_back(key);
+        else if (same->limits.squash) *same = key;
+        if (chosen.size() == most) break;
+    }
+    return chosen;
+}
+
 Task<Outcome<std::shared_ptr<Account>>> Accounts::open(net::KeyRow key) {
     const std::string id = fmt::format("{} {} {}", key.name(), key.version, key.generation);
     if (interrupted_) co_return Fault(Why::ServiceUnavailable, "The gateway is stopping.");

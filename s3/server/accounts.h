@@ -32,6 +32,9 @@ public:
     Accounts(Ring& ring, KeyFeed& feed, Offload& coder) : ring_(ring), feed_(feed), coder_(coder) {}
 
     Task<Outcome<Signer>> signIn(const Signature& signature);
+    // For what no request has signed. The keys are active, and not squashed if a volume has such a one.
+    std::vector<net::KeyRow> keyOfEachVolume(std::size_t most) const;
+    Task<Outcome<std::shared_ptr<Account>>> open(net::KeyRow key);
     Task<> endIdle();
     // Makes all requests to the cluster fail.
     void interrupt();
@@ -44,7 +47,6 @@ private:
         std::string secret;
     };
     Outcome<Match> match(const Signature& signature) const;
-    Task<Outcome<std::shared_ptr<Account>>> open(net::KeyRow key);
     Task<> endUnusedSince(Monotonic since);
 
     Ring& ring_;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include "core/base/log.h"
 #include "core/base/random.h"
+#include "s3/ops/post.h"
 #include "s3/ops/routes.h"
 
 namespace skua::s3 {
@@ -10,6 +11,7 @@ namespace skua::s3 {
 namespace {
 
 constexpr unsigned kHelpers = 2;
+constexpr std::size_t kMostVolumesForPreflight = 16;
 constexpr u64 kFinishWithin = 5 * kSecond, kSweepEvery = 5 * kSecond;
 
 } // namespace
@@ -21,18 +23,57 @@ Worker::Worker(Ring& ring, Gateway& gateway)
 
 void Worker::adopt(int fd, std::string address) { tasks_.spawn(serve(fd, std::move(address))); }
 
+// A preflight is not signed, so it does not tell whose bucket it means. It only lets a browser send the signed request, whose
+// response obeys the rules of the right bucket. So it is refused only where the gateway can afford to look into all volumes.
+Task<Outcome<>> Worker::answerPreflight(Connection& connection) {
+    const Request& request = connection.request();
+    const std::string origin = request.headers.get("origin"), method = request.headers.get("access-control-request-method");
+    if (origin.empty() || method.empty())
+        co_return Fault(Why::InvalidRequest, "A preflight needs the headers Origin and Access-Control-Request-Method.");
+    std::vector<net::KeyRow> keys = accounts_.keyOfEachVolume(kMostVolumesForPreflight + 1);
+    std::optional<Pairs> headers;
+    if (keys.size() > kMostVolumesForPreflight)
+        headers = Pairs{{"Access-Control-Allow-Origin", origin},
+                        {"Access-Control-Allow-Credentials", "true"},
+                        {"Access-Control-Allow-Methods", method},
+                        {"Access-Control-Allow-Headers", request.headers.get("access-control-request-headers")}};
+    Fault refusal(Why::AccessForbidden, "No CORS rule of the bucket permits this request.");
+    for (; !headers && !keys.empty(); keys.pop_back()) {
+        CO_TRY(const auto account, co_await accounts_.open(keys.back()));
+        const auto permitted = co_await corsHeadersFor(account->tree, request);
+        if (permitted) headers = *permitted;
+        else if (permitted.error().status() >= 500) refusal = permitted.error();
+    }
+    if (!headers) co_return refusal;
+    const Response response{200, *headers};
+    co_return co_await connection.respond(response);
+}
+
 Task<Outcome<>> Worker::answer(Connection& connection, Served& served) {
     Request& request = connection.request();
     CO_TRY_OK(request.locate(gateway_.domain));
-    if (request.method == "OPTIONS") co_return Fault(Why::NotImplemented, "The gateway does not support CORS.");
-    CO_TRY(const Signature signature, Signature::of(request, ring_.wall().value / kSecond));
+    if (request.method == "OPTIONS") {
+        served.operation = "Preflight";
+        co_return co_await answerPreflight(connection);
+    }
+    std::optional<FormDecoder> form;
+    if (isForm(request)) { CO_TRY(form, co_await readFields(connection)); }
+    CO_TRY(const Signature signature,
+           form ? Signature::ofForm(form->fields()) : Signature::of(request, ring_.wall().value / kSecond));
     CO_TRY(const Signer signer, co_await accounts_.signIn(signature));
     served.key_name = signature.keyId();
-    CO_TRY(const Route* const route, routeOf(request));
-    served.operation = route->name;
-    Call call{request, connection, signer.account->tree, served.key_name, signer.chain, helpers_, room_};
-    const Outcome<Response> response = co_await route->run(call);
-    room_.give(call.memory);
+    if (request.headers.has("origin") && !request.bucket.empty()) {
+        const auto permitted = co_await corsHeadersFor(signer.account->tree, request);
+        if (permitted && *permitted)
+            for (const auto& [name, value] : **permitted) connection.addHeader(name, value);
+    }
+    const Route* route = nullptr;
+    if (!form) { CO_TRY(route, routeOf(request)); }
+    served.operation = form ? "PostObject" : route->name;
+    Call call{request, connection, signer.account->tree, served.key_name, signer.chain, helpers_, rooms_};
+    Answer running = form ? postObject(call, *form) : route->run(call);
+    const Outcome<Response> response = co_await std::move(running);
+    rooms_.reading.give(call.memory);
     CO_TRY_OK(response);
     if (!connection.responded()) CO_TRY_OK(co_await connection.respond(*response));
     co_return Ok{};

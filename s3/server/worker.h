@@ -16,6 +16,7 @@ struct Gateway {
     Certificate certificate; // null: HTTP
     std::string domain;
     u64 patience_ns = 0, memory = 0; // the memory is that of one worker
+    std::string spool_folder{};
     std::atomic<u64> connections = 0;
 };
 
@@ -30,13 +31,14 @@ public:
 private:
     Task<> serve(int fd, std::string address);
     Task<Outcome<>> answer(Connection& connection, Served& served);
+    Task<Outcome<>> answerPreflight(Connection& connection);
     Task<> endIdleAccounts();
 
     Ring& ring_;
     Gateway& gateway_;
     Offload helpers_; // compute checksums and parity
     Accounts accounts_{ring_, gateway_.keys, helpers_};
-    Room room_{ring_, gateway_.memory};
+    Rooms rooms_{ring_, gateway_.memory, gateway_.spool_folder};
     std::set<Connection*> connections_;
     u64 lastId_;
     Event stopping_;

@@ -1,70 +1,50 @@
 // Opening, reading and removing. upload.cc has storeObject().
 #include "s3/store/objects.h"
 
-#include "core/async/sync.h"
-
 namespace skua::s3 {
 
 namespace {
 
 constexpr u64 kReadAtOnce = 1u << 20, kFirstHoldNs = 10 * kSecond, kNextHoldNs = 5 * kMinute;
+constexpr int kMostComparisons = 20;
 
 Fault noSuchKey() { return {Why::NoSuchKey, "The specified key does not exist."}; }
 
-Task<> fetchXattr(Tree& tree, InodeId inode, const char* name, Outcome<std::string>& into) {
-    into = co_await tree.xattr(inode, name);
-    co_return Ok{};
+// Null: no regular file or directory stands for this key.
+const Described* inodeAt(const Trail& trail, const KeyPath& path) {
+    if (!trail.whole) return nullptr;
+    if (path.name.empty()) return isObject(trail.last()) ? &trail.last() : nullptr;
+    return trail.found && trail.found->attributes.inode.isFile() ? &*trail.found : nullptr;
 }
 
-// A PUT makes a new inode, so all that is asked about this one belongs together.
-Task<Outcome<Object>> openInode(Tree& tree, Attributes found) {
-    const bool file = found.inode.isFile();
-    Outcome<std::string> headers = std::string(), tags = headers, seal_or_kind = headers;
-    TaskGroup asked;
-    asked.spawn(fetchXattr(tree, found.inode, kHeadersXattr, headers));
-    asked.spawn(fetchXattr(tree, found.inode, kTagsXattr, tags));
-    asked.spawn(fetchXattr(tree, found.inode, file ? kEtagXattr : kKindXattr, seal_or_kind));
-    Result<std::unique_ptr<client::FileReader>> reader = std::unique_ptr<client::FileReader>();
-    if (file) reader = co_await tree.files.open(found.inode);
-    co_await asked.all();
-    if (!reader) co_return reader.error();
-    for (const auto* value : {&headers, &tags, &seal_or_kind}) CO_TRY_OK(*value);
-    Object object{found, sealOfDirectory(), Description::stored(*headers, *tags), std::move(*reader)};
-    if (!file && !isObject(kindIn(*seal_or_kind), found)) co_return noSuchKey();
-    if (file) {
-        object.attributes = object.reader->attributes();
-        object.seal = Seal::stored(*seal_or_kind, tree.cluster(), object.attributes);
-    }
-    co_return std::move(object);
-}
-
-// None: no regular file or directory stands for this key.
-Task<Outcome<std::optional<Attributes>>> inodeAt(Tree& tree, const Trail& trail, const std::string& name) {
-    std::optional<Attributes> found;
-    if (!trail.whole) co_return found;
-    if (name.empty()) co_return std::optional(trail.last());
-    CO_TRY(found, co_await tree.find(trail.last(), name));
-    if (found && !found->inode.isFile()) found.reset();
-    co_return found;
-}
-
-Task<Outcome<>> unmark(Tree& tree, const Trail& trail) {
-    CO_TRY_OK(co_await tree.needToRemove(trail.steps[trail.steps.size() - 2].dir, trail.last()));
-    CO_TRY_OK(co_await tree.setKind(trail.last().inode, Kind::kImplicit));
-    co_return Ok{};
+// False: the file has changed since its ETag was compared.
+Task<Outcome<bool>> removeFile(Tree& tree, const Trail& trail, std::string name, bool compared) {
+    const Attributes& file = trail.found->attributes;
+    CO_TRY_OK(tree.needToRemove(trail.last(), file));
+    Result<> removed = Ok{};
+    if (compared) removed = co_await client::unlinkIfUnchanged(tree.client, trail.dir(), name, file);
+    else removed = co_await tree.files.unlinkAt(trail.dir(), name, file.inode, false);
+    if (!removed && removed.code() != Code::NotFound && removed.code() != Code::Conflict) co_return removed.error();
+    // If another client has replaced the object, a deletion without a condition counts as the earlier change.
+    co_return removed || !compared;
 }
 
 } // namespace
 
-Seal sealOfDirectory() { return Seal::ofMd5(digestOf(Algorithm::kMd5, "")); }
+Seal sealOf(const Tree& tree, const Described& inode) {
+    if (inode.attributes.inode.isDirectory()) return Seal::ofMd5(digestOf(Algorithm::kMd5, ""));
+    return Seal::stored(inode.xattr(kEtagXattr), tree.cluster(), inode.attributes);
+}
 
 Task<Outcome<Object>> openObject(Tree& tree, std::string bucket, std::string key) {
     CO_TRY(const KeyPath path, pathOf(key));
-    CO_TRY(const Trail trail, co_await tree.follow(bucket, path.directories));
-    CO_TRY(const auto found, co_await inodeAt(tree, trail, path.name));
+    CO_TRY(Trail trail, co_await tree.follow(bucket, path, true));
+    const Described* const found = inodeAt(trail, path);
     if (!found) co_return noSuchKey();
-    CO_TRY_OK(co_await tree.need(*found, kMayRead));
-    co_return co_await openInode(tree, *found);
+    CO_TRY_OK(tree.need(*found, kMayRead));
+    Description description = Description::stored(found->xattr(kHeadersXattr), found->xattr(kTagsXattr));
+    Object object{*found, sealOf(tree, *found), std::move(description), std::move(trail.reader)};
+    co_return std::move(object);
 }
 
 Task<Outcome<std::vector<Buffer>>> readObject(Tree& tree, Object& object, Range& range) {
@@ -75,55 +55,47 @@ Task<Outcome<std::vector<Buffer>>> readObject(Tree& tree, Object& object, Range&
     if (object.hold_at == Monotonic{}) object.hold_at = {now_ns + kFirstHoldNs};
     if (now_ns >= object.hold_at.value) {
         object.hold_at = {now_ns + kNextHoldNs};
-        (void)co_await tree.hold(object.attributes.inode);
+        (void)co_await tree.hold(object.inode.attributes.inode);
     }
-    CO_TRY(auto pieces, co_await object.reader->pieces(range.offset, length));
+    auto pieces = co_await object.reader->pieces(range.offset, length);
+    if (pieces.code() == Code::Stale)
+        co_return Fault(Why::InternalError, "The file was edited while it was read. Please try again.");
+    CO_TRY_OK(pieces);
     range.offset += length;
     range.length -= length;
-    // Beyond what it got when it was opened, the reader may have seen later edits.
-    if (range.length == 0 && !object.reader->inlineBytes()) {
-        const auto now = co_await tree.client.metadata.getAttr(object.attributes.inode);
-        if (!now && now.code() != Code::NotFound) co_return now.error();
-        if (now && now->content == object.attributes.content && now->generation != object.attributes.generation)
-            co_return Fault(Why::InternalError, "The file was edited while it was read. Please try again.");
-    }
-    co_return pieces;
+    co_return std::move(*pieces);
 }
 
 Task<Outcome<>> describeObject(Tree& tree, const Object& object, Description description) {
     CO_TRY_OK(description.check());
-    CO_TRY_OK(co_await tree.need(object.attributes, kMayWrite));
+    CO_TRY_OK(tree.need(object.inode, kMayWrite));
     if (description.headers != object.description.headers)
-        CO_TRY_OK(co_await tree.setXattr(object.attributes.inode, kHeadersXattr, description.headersValue()));
+        CO_TRY_OK(co_await tree.setXattr(object.inode.attributes.inode, kHeadersXattr, description.headersValue()));
     if (description.tags != object.description.tags)
-        CO_TRY_OK(co_await tree.setXattr(object.attributes.inode, kTagsXattr, description.tagsValue()));
+        CO_TRY_OK(co_await tree.setXattr(object.inode.attributes.inode, kTagsXattr, description.tagsValue()));
     co_return Ok{};
 }
 
 Task<Outcome<>> removeObject(Tree& tree, std::string bucket, std::string key, std::optional<std::string> if_match) {
     CO_TRY(const KeyPath path, pathOf(key));
-    CO_TRY(const Trail trail, co_await tree.follow(bucket, path.directories));
-    for (;;) {
-        CO_TRY(const auto found, co_await inodeAt(tree, trail, path.name));
-        if (!found && if_match) co_return noSuchKey();
-        if (!found) co_return Ok{};
-        if (if_match) {
-            CO_TRY(const Object object, co_await openInode(tree, *found));
-            if (!hasEtag(*if_match, object.seal.etag)) co_return conditionFailed();
+    for (int attempt = 0; attempt < kMostComparisons; attempt++) {
+        CO_TRY(const Trail trail, co_await tree.follow(bucket, path));
+        // Any directory becomes implicit, so that it goes with its last key.
+        const bool directory = trail.whole && path.name.empty();
+        const Described* const found = inodeAt(trail, path);
+        if (!found && (if_match || !directory)) co_return Ok{};
+        if (if_match && !hasEtag(*if_match, sealOf(tree, *found).etag)) co_return conditionFailed();
+        if (directory) {
+            CO_TRY_OK(tree.needToRemove(trail.steps[trail.steps.size() - 2].dir, trail.last().attributes));
+            CO_TRY_OK(co_await tree.setKind(trail.dir(), Kind::kImplicit));
+        } else {
+            CO_TRY(const bool done, co_await removeFile(tree, trail, path.name, if_match.has_value()));
+            if (!done) continue;
         }
-        if (path.name.empty()) {
-            CO_TRY_OK(co_await unmark(tree, trail));
-            break;
-        }
-        CO_TRY_OK(co_await tree.needToRemove(trail.last(), *found));
-        const auto removed = co_await tree.files.unlinkAt(trail.last().inode, path.name, found->inode, false);
-        if (!removed && removed.code() != Code::NotFound) co_return removed.error();
-        // If another client has replaced the object, this deletion counts as the earlier change. But a condition must be checked
-        // again.
-        if (removed || !if_match) break;
+        co_await tree.prune(trail);
+        co_return Ok{};
     }
-    co_await tree.prune(trail);
-    co_return Ok{};
+    co_return Fault(Why::ConditionalRequestConflict, "Other clients keep changing the object. Please try again.");
 }
 
 } // namespace skua::s3

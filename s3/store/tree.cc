@@ -6,7 +6,7 @@ namespace skua::s3 {
 
 namespace {
 
-constexpr int kMostRaces = 20; // with other clients that remove the directories which this one makes
+constexpr std::size_t kMostRaces = 20; // with other clients that remove the directories which this one makes
 constexpr u32 kBareAtOnce = 100;
 
 const char* valueOf(Kind kind) { return kind == Kind::kMarker ? "marker" : kind == Kind::kImplicit ? "implicit" : ""; }
@@ -17,54 +17,45 @@ Fault notPermitted() {
 
 } // namespace
 
-Kind kindIn(std::string_view xattr) {
-    return xattr == valueOf(Kind::kMarker) ? Kind::kMarker : xattr == valueOf(Kind::kImplicit) ? Kind::kImplicit : Kind::kPlain;
+Kind kindOf(const Described& dir) {
+    const std::string value = dir.xattr(kKindXattr);
+    return value == valueOf(Kind::kMarker) ? Kind::kMarker : value == valueOf(Kind::kImplicit) ? Kind::kImplicit : Kind::kPlain;
 }
 
-std::optional<client::Owner> Tree::user() const {
+client::Owner Tree::owner() const {
     const net::LimitsPtr& limits = client.metadata.limits();
-    if (!limits || !limits->squash) return std::nullopt;
-    return client::Owner{limits->squash->uid, limits->squash->gid};
+    return limits && limits->squash ? client::Owner{limits->squash->uid, limits->squash->gid} : client::Owner{};
 }
 
-Task<Outcome<>> Tree::need(Attributes inode, u32 rights) {
-    const auto who = user();
-    if (!who || who->uid == 0) co_return Ok{};
-    std::string stored;
-    if (who->uid != inode.uid) { CO_TRY(stored, co_await xattr(inode.inode, client::kAccessAcl)); }
-    client::Acl acl = client::Acl::parse(stored).value_or(client::Acl::ofMode(inode.mode));
-    acl.setMode(inode.mode);
-    if (acl.permits(who->uid, who->gid, inode.uid, inode.gid, rights)) co_return Ok{};
-    co_return notPermitted();
+Outcome<> Tree::need(const Described& inode, u32 rights) const {
+    const client::Owner who = owner();
+    if (who.uid == 0) return Ok{};
+    const Attributes& own = inode.attributes;
+    client::Acl acl = client::Acl::parse(inode.xattr(client::kAccessAcl)).value_or(client::Acl::ofMode(own.mode));
+    acl.setMode(own.mode);
+    if (acl.permits(who.uid, who.gid, own.uid, own.gid, rights)) return Ok{};
+    return notPermitted();
 }
 
-Task<Outcome<>> Tree::needToRemove(Attributes dir, Attributes entry) {
-    const u32 uid = creator().owner.uid;
-    if ((dir.mode & S_ISVTX) && uid != 0 && uid != dir.uid && uid != entry.uid) co_return notPermitted();
-    co_return co_await need(dir, kMayWrite | kMaySearch);
+Outcome<> Tree::needToRemove(const Described& dir, const Attributes& entry) const {
+    const u32 uid = owner().uid;
+    if ((dir.attributes.mode & S_ISVTX) && uid != 0 && uid != dir.attributes.uid && uid != entry.uid) return notPermitted();
+    return need(dir, kMayWrite | kMaySearch);
 }
 
-// Only a squashed key needs more of it than the id.
-Task<Outcome<Attributes>> Tree::root() {
-    Attributes top;
-    top.inode = client.metadata.root();
-    if (user()) { CO_TRY(top, co_await client.metadata.getAttr(top.inode)); }
+Task<Outcome<Described>> Tree::root() {
+    CO_TRY(Described top, co_await client::describe(client, client.metadata.root()));
     co_return top;
 }
 
-Task<Outcome<std::optional<Attributes>>> Tree::find(Attributes dir, std::string name) {
-    CO_TRY_OK(co_await need(dir, kMaySearch));
-    const auto entry = co_await client.metadata.lookup(dir.inode, name);
-    if (entry) co_return std::optional(entry->attributes);
-    if (entry.code() == Code::NotFound) co_return std::optional<Attributes>();
-    co_return entry.error();
-}
-
-Task<Outcome<std::string>> Tree::xattr(InodeId inode, const char* name) {
-    const auto value = co_await client.metadata.getXattr(inode, name);
-    if (value) co_return *value;
-    if (value.code() == Code::NoAttribute || value.code() == Code::NotFound) co_return std::string();
-    co_return value.error();
+Task<Outcome<std::optional<Described>>> Tree::find(Described dir, std::string name) {
+    CO_TRY_OK(need(dir, kMaySearch));
+    const std::vector<std::string> names{name};
+    const auto reached = co_await client::followNames(client, dir.attributes.inode, names, false);
+    if (!reached && reached.code() != Code::NotFound) co_return reached.error();
+    std::optional<Described> found;
+    if (reached && reached->steps.size() == 2) found = reached->steps[1];
+    co_return found;
 }
 
 Task<Outcome<>> Tree::setXattr(InodeId inode, const char* name, std::string value) {
@@ -77,52 +68,82 @@ Task<Outcome<>> Tree::setXattr(InodeId inode, const char* name, std::string valu
 
 Task<Outcome<>> Tree::setKind(InodeId dir, Kind kind) { return setXattr(dir, kKindXattr, valueOf(kind)); }
 
-Task<Outcome<Trail>> Tree::follow(std::string bucket, std::vector<std::string> directories) {
+// The first step is the bucket.
+Task<Outcome<client::Reached>> Tree::reach(std::string bucket, std::vector<std::string> names, bool open) {
     CO_TRY_OK(checkBucketName(bucket));
-    CO_TRY(const Attributes top, co_await root());
-    CO_TRY(auto next, co_await find(top, bucket));
-    if (!next || !next->inode.isDirectory()) co_return Fault(Why::NoSuchBucket, "The bucket '" + bucket + "' does not exist.");
-    Trail trail{{{bucket, *next}}};
-    for (const std::string& name : directories) {
-        CO_TRY(next, co_await find(trail.last(), name));
-        if (!next || !next->inode.isDirectory()) co_return trail;
-        trail.steps.push_back({name, *next});
+    if (const Monotonic now = client.clock.now(); now >= bucketsUntil_) {
+        buckets_.clear();
+        bucketsUntil_ = {now.value + kSecond};
     }
-    trail.whole = true;
-    co_return trail;
+    if (buckets_.contains(bucket)) {
+        auto reached = co_await client::followNames(client, buckets_.at(bucket), names, open);
+        if (reached) co_return std::move(*reached);
+        if (reached.code() != Code::NotFound) co_return reached.error();
+    }
+    names.insert(names.begin(), bucket);
+    CO_TRY(client::Reached reached, co_await client::followNames(client, client.metadata.root(), names, open));
+    CO_TRY_OK(need(reached.steps[0], kMaySearch));
+    reached.steps.erase(reached.steps.begin());
+    if (reached.steps.empty() || !reached.steps[0].attributes.inode.isDirectory())
+        co_return Fault(Why::NoSuchBucket, "The bucket '" + bucket + "' does not exist.");
+    buckets_[bucket] = reached.steps[0].attributes.inode;
+    co_return std::move(reached);
 }
 
-Task<Outcome<std::optional<Attributes>>> Tree::makeDirectory(Attributes parent, std::string name, Kind kind) {
-    CO_TRY_OK(co_await need(parent, kMayWrite | kMaySearch));
-    const client::Creator who = creator();
-    CO_TRY(client::Access access, co_await client::accessIn(client.metadata, parent.inode, who, S_IFDIR));
-    const auto made = co_await client::makeDirectory(client.metadata, parent.inode, name, access);
-    if (made.code() == Code::Exists) co_return std::optional<Attributes>();
+Task<Outcome<Trail>> Tree::follow(std::string bucket, KeyPath path, bool open) {
+    std::vector<std::string> names = path.directories;
+    if (!path.name.empty()) names.push_back(path.name);
+    CO_TRY(client::Reached reached, co_await reach(bucket, names, open));
+    Trail trail{{{bucket, std::move(reached.steps[0])}}};
+    for (std::size_t n = 0; n < names.size() && !trail.found; n++) {
+        CO_TRY_OK(need(trail.last(), kMaySearch));
+        if (n + 1 == reached.steps.size()) break;
+        Described& next = reached.steps[n + 1];
+        if (n < path.directories.size() && next.attributes.inode.isDirectory())
+            trail.steps.push_back({names[n], std::move(next)});
+        else trail.found = std::move(next);
+    }
+    trail.whole = trail.steps.size() > path.directories.size();
+    trail.reader = std::move(reached.reader);
+    co_return std::move(trail);
+}
+
+Task<Outcome<Described>> Tree::bucket(std::string name) {
+    const KeyPath none;
+    CO_TRY(const Trail trail, co_await follow(name, none));
+    co_return trail.last();
+}
+
+Task<Outcome<std::optional<Described>>> Tree::makeDirectory(Described parent, std::string name, Kind kind) {
+    CO_TRY_OK(need(parent, kMayWrite | kMaySearch));
+    client::Xattrs xattrs;
+    if (kind != Kind::kPlain) xattrs.push_back({kKindXattr, valueOf(kind)});
+    const auto made = co_await client::makeOrderedDirectory(client, parent, name, owner(), xattrs);
+    if (made.code() == Code::Exists) co_return std::optional<Described>();
     if (!made) co_return made.error();
-    if (kind != Kind::kPlain) CO_TRY_OK(co_await setKind(made->inode, kind));
     co_return std::optional(*made);
 }
 
-// NoSuchKey: another client has removed one of the directories meanwhile.
+// NoSuchKey: another client has made or removed one of the directories meanwhile.
 Task<Outcome<>> Tree::extend(Trail& trail, const std::vector<std::string>& directories) {
     while (trail.steps.size() <= directories.size()) {
         const std::string& name = directories[trail.steps.size() - 1];
-        CO_TRY(auto dir, co_await makeDirectory(trail.last(), name, Kind::kImplicit));
-        if (!dir) { CO_TRY(dir, co_await find(trail.last(), name)); }
-        if (!dir) co_return Error(Code::NotFound);
-        if (!dir->inode.isDirectory())
+        if (trail.found)
             co_return Fault(Why::KeyConflict, "The key needs the directory '" + name + "', but a file has that name.");
+        CO_TRY(const auto dir, co_await makeDirectory(trail.last(), name, Kind::kImplicit));
+        if (!dir) co_return Error(Code::NotFound);
         trail.steps.push_back({name, *dir});
     }
     trail.whole = true;
     co_return Ok{};
 }
 
-Task<Outcome<Trail>> Tree::make(std::string bucket, std::vector<std::string> directories) {
-    for (int race = 0; race < kMostRaces; race++) {
-        CO_TRY(Trail trail, co_await follow(bucket, directories));
-        const Outcome<> made = co_await extend(trail, directories);
-        if (made) co_return trail;
+// Writers that make the same directories may lose a race for each of them.
+Task<Outcome<Trail>> Tree::make(std::string bucket, KeyPath path) {
+    for (std::size_t race = 0; race < kMostRaces + path.directories.size(); race++) {
+        CO_TRY(Trail trail, co_await follow(bucket, path));
+        const Outcome<> made = co_await extend(trail, path.directories);
+        if (made) co_return std::move(trail);
         if (made.is(Why::NoSuchKey)) continue;
         co_await prune(trail);
         co_return made.error();
@@ -130,36 +151,55 @@ Task<Outcome<Trail>> Tree::make(std::string bucket, std::vector<std::string> dir
     co_return Fault(Why::SlowDown, "Other clients keep removing the directories of this key.");
 }
 
-Task<> Tree::prune(Trail trail) {
-    for (; trail.steps.size() > 1 && !writing_.contains(trail.last().inode); trail.steps.pop_back()) {
-        const Attributes& parent = trail.steps[trail.steps.size() - 2].dir;
-        const auto now = co_await client.metadata.getAttr(trail.last().inode);
-        if (!now || now->entries > 0 || now->nlink == 0) break;
-        const auto kind = co_await xattr(now->inode, kKindXattr);
-        if (!kind || kindIn(*kind) != Kind::kImplicit) break;
-        const auto allowed = co_await needToRemove(parent, *now);
-        if (!allowed || writing_.contains(now->inode)) break;
-        const auto removed = co_await files.rmdirAt(parent.inode, trail.steps.back().name, false);
+Task<> Tree::prune(const Trail& trail) {
+    const client::Xattr implicit{kKindXattr, valueOf(Kind::kImplicit)};
+    for (std::size_t n = trail.steps.size() - 1; n > 0; n--) {
+        const Described& parent = trail.steps[n - 1].dir;
+        const auto now = co_await client::describe(client, trail.steps[n].dir.attributes.inode);
+        if (!now || now->attributes.entries > 0 || kindOf(*now) != Kind::kImplicit) break;
+        if (!needToRemove(parent, now->attributes) || writing_.contains(now->attributes.inode)) break;
+        const auto removed =
+            co_await client::removeUnusedDirectory(client, parent.attributes.inode, trail.steps[n].name, implicit);
         if (!removed) break;
     }
     co_return Ok{};
 }
 
-Task<Outcome<bool>> Tree::removeIfBare(Attributes parent, std::string name, Attributes dir) {
-    CO_TRY_OK(co_await needToRemove(parent, dir));
-    for (bool end = dir.entries == 0; !end;) {
-        CO_TRY(const auto some, co_await client.metadata.readDir(dir.inode, 0, kBareAtOnce, true));
+Task<Outcome<bool>> Tree::isBare(InodeId dir) {
+    for (u64 cookie = 0;;) {
+        CO_TRY(const auto some, co_await client.metadata.readDir(dir, cookie, kBareAtOnce));
         for (const auto& entry : some.entries) {
-            if (!entry.inode.isDirectory() || !entry.attributes) co_return false;
-            CO_TRY(const std::string kind, co_await xattr(entry.inode, kKindXattr));
-            if (kindIn(kind) != Kind::kImplicit) co_return false;
-            CO_TRY(const bool removed, co_await removeIfBare(dir, entry.name, *entry.attributes));
+            cookie = entry.cookie;
+            if (!entry.inode.isDirectory()) co_return false;
+            const auto below = co_await client::describe(client, entry.inode);
+            if (below.code() == Code::NotFound) continue;
+            CO_TRY_OK(below);
+            if (kindOf(*below) != Kind::kImplicit) co_return false;
+            const auto bare = co_await isBare(entry.inode);
+            if (bare ? !*bare : !bare.is(Why::NoSuchKey)) co_return bare;
+        }
+        if (some.end || some.entries.empty()) co_return !writing_.contains(dir);
+    }
+}
+
+Task<Outcome<bool>> Tree::removeIfBare(Described parent, std::string name, Described dir) {
+    CO_TRY_OK(needToRemove(parent, dir.attributes));
+    for (bool end = dir.attributes.entries == 0; !end;) {
+        CO_TRY(const auto some, co_await client.metadata.readDir(dir.attributes.inode, 0, kBareAtOnce));
+        if (!std::ranges::all_of(some.entries, [](const auto& entry) { return entry.inode.isDirectory(); })) co_return false;
+        for (const auto& entry : some.entries) {
+            const auto below = co_await client::describe(client, entry.inode);
+            if (below.code() == Code::NotFound) continue;
+            CO_TRY_OK(below);
+            if (kindOf(*below) != Kind::kImplicit) co_return false;
+            CO_TRY(const bool removed, co_await removeIfBare(dir, entry.name, *below));
             if (!removed) co_return false;
         }
         end = some.end;
     }
-    if (writing_.contains(dir.inode)) co_return false;
-    const auto removed = co_await files.rmdirAt(parent.inode, name, false);
+    if (writing_.contains(dir.attributes.inode)) co_return false;
+    const client::Xattr kind{kKindXattr, dir.xattr(kKindXattr)};
+    const auto removed = co_await client::removeUnusedDirectory(client, parent.attributes.inode, name, kind);
     if (removed || removed.code() == Code::NotFound) co_return true;
     if (removed.code() == Code::NotEmpty) co_return false;
     co_return removed.error();

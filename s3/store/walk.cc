@@ -8,158 +8,172 @@ namespace skua::s3 {
 
 namespace {
 
-constexpr u32 kEntriesAtOnce = 4096, kSealsAtOnce = 32;
+constexpr std::size_t kEntriesAtOnce = 32, kEntriesForADirectory = 16; // So many entries cost a page as much as a directory.
+constexpr u32 kLeastAsked = 16, kProbed = 16;
+
+// The least text that is greater than all that begin with `text`. No key has the byte 0xff.
+std::string beyond(std::string text) {
+    while (text.ends_with('\xff')) text.pop_back();
+    if (text.empty()) return "\xff";
+    text.back() = static_cast<char>(static_cast<u8>(text.back()) + 1);
+    return text;
+}
 
 class Walk {
 public:
-    Walk(Tree& tree, Listing listing) : tree_(tree), page_(std::move(listing)) {}
+    Walk(Tree& tree, const Listing& listing)
+        : tree_(tree), page_(listing), prefix_(listing.prefix), deep_(listing.delimiter != "/"), from_(listing.after) {}
 
     struct Entry {
-        Attributes attributes;
-        std::optional<std::string> xattr; // the ETag's or the kind's, if the shard has told it
+        std::string key;
+        InodeId id;
+        std::optional<Described> inode;                 // none: it is gone, or not wanted
+        bool entered = false;                           // by the shard
+        bool has_key = true;                            // of a directory that a common prefix stands for
+        std::optional<client::KeyQuery::Reply> first{}; // of its entries
     };
-    Task<Outcome<>> visit(std::string key, Entry entry);
-    Task<Outcome<>> enter(std::string base, Attributes dir);
-    Task<Outcome<Listed>> finish();
+    Task<Outcome<>> begin(Entry& top) { return top.key.empty() ? enter(top) : visitAll(std::span(&top, 1)); }
+    Listed finish() { return {std::move(page_), std::move(objects_)}; }
 
 private:
-    using Entries = std::map<std::string, Entry>;
-    Task<Outcome<Entries>> firstOf(std::string base, InodeId dir, std::string after, u64 most);
-    Task<Outcome<Kind>> kindOf(const Entry& dir);
-    Task<Outcome<bool>> hasKey(Entry dir, std::size_t depth);
-    Task<> fetchSeals(Outcome<>& outcome);
-    void take(const std::string& key, const Entry& entry);
+    bool tired() const { return directories_ + entries_ / kEntriesForADirectory >= kMostDirectories; }
+    bool isWanted(const Entry& entry) const;
+    bool isToEnter(const Entry& entry) const;
+    Task<> describe(Entry& entry, Outcome<>& outcome);
+    Task<Outcome<>> visit(Entry& entry);
+    Task<Outcome<>> enter(Entry& dir);
+    Task<Outcome<>> visitAll(std::span<Entry> entries);
+    Task<> fetch(Entry& dir, Outcome<>& outcome);
+    Task<Outcome<bool>> hasKey(Described dir, std::size_t depth);
 
     Tree& tree_;
     Page page_;
+    const std::string prefix_;
+    const bool deep_;
+    std::string from_; // The walk has passed all keys before it.
     std::vector<ListedObject> objects_;
-    std::vector<std::size_t> unsealed_; // of objects_
-    u32 entered_ = 0;
+    std::size_t directories_ = 0, entries_ = 0;
 };
 
-template <class DirEntry>
-Walk::Entry entryOf(const DirEntry& listed) {
-    Walk::Entry entry{*listed.attributes, {}};
-    if (!listed.xattrs) return entry;
-    entry.xattr.emplace();
-    for (const auto& xattr : *listed.xattrs)
-        if (xattr.name == (listed.inode.isDirectory() ? kKindXattr : kEtagXattr)) entry.xattr = xattr.value.value;
-    return entry;
+bool Walk::isWanted(const Entry& entry) const {
+    const bool below = entry.id.isDirectory();
+    return (below || entry.id.isFile()) && entry.key.size() <= kLongestKey && page_.wants(entry.key, below) && isUtf8(entry.key);
 }
 
-Task<Outcome<Walk::Entries>> Walk::firstOf(std::string base, InodeId dir, std::string after, u64 most) {
-    Entries first;
-    for (u64 cookie = 0;;) {
-        const auto some = co_await tree_.client.metadata.readDirFully(dir, cookie, kEntriesAtOnce);
-        if (some.code() == Code::NotFound) co_return first;
-        if (!some) co_return some.error();
-        for (const auto& listed : some->entries) {
-            cookie = std::max(cookie, listed.cookie);
-            const bool below = listed.inode.isDirectory();
-            if (!listed.attributes || (!below && !listed.inode.isFile())) continue;
-            std::string key = base + listed.name + (below ? "/" : "");
-            if (key <= after || (first.size() == most && key > first.rbegin()->first)) continue;
-            if (key.size() > kLongestKey || !page_.wants(key, below) || !isUtf8(listed.name)) continue;
-            first.emplace(std::move(key), entryOf(listed));
-            if (first.size() > most) first.erase(std::prev(first.end()));
-        }
-        if (some->end || some->entries.empty()) co_return first;
-    }
-}
-
-Task<Outcome<Kind>> Walk::kindOf(const Entry& dir) {
-    if (dir.xattr) co_return kindIn(*dir.xattr);
-    CO_TRY(const std::string value, co_await tree_.xattr(dir.attributes.inode, kKindXattr));
-    co_return kindIn(value);
+bool Walk::isToEnter(const Entry& entry) const {
+    return entry.inode && entry.id.isDirectory() && !entry.entered && entry.inode->attributes.entries > 0 &&
+           !page_.rolledUp(entry.key);
 }
 
 // Whether a common prefix is listed. Only implicit directories that hold nothing but others of their kind are hidden.
-Task<Outcome<bool>> Walk::hasKey(Entry dir, std::size_t depth) {
+Task<Outcome<bool>> Walk::hasKey(Described dir, std::size_t depth) {
     const Attributes& own = dir.attributes;
     if (own.entries + 2 > own.nlink || depth > kLongestKey / 2) co_return true; // Not all its entries are directories.
-    CO_TRY(const Kind kind, co_await kindOf(dir));
-    if (kind != Kind::kImplicit) co_return true;
+    if (kindOf(dir) != Kind::kImplicit) co_return true;
     if (own.entries == 0) co_return false;
-    entered_++;
-    const auto some = co_await tree_.client.metadata.readDirFully(own.inode, 0, 16);
+    directories_++;
+    const auto some = co_await tree_.client.metadata.readDir(own.inode, 0, kProbed);
     if (some.code() == Code::NotFound) co_return false;
-    if (!some) co_return some.error();
+    CO_TRY_OK(some);
     for (const auto& listed : some->entries) {
-        if (!listed.attributes) continue;
-        if (!listed.inode.isDirectory() || entered_ > 2 * kMostDirectories) co_return true;
-        CO_TRY(const bool found, co_await hasKey(entryOf(listed), depth + 1));
+        if (!listed.inode.isDirectory() || directories_ > 2 * kMostDirectories) co_return true;
+        const auto below = co_await client::describe(tree_.client, listed.inode);
+        if (below.code() == Code::NotFound) continue;
+        CO_TRY_OK(below);
+        CO_TRY(const bool found, co_await hasKey(*below, depth + 1));
         if (found) co_return true;
     }
     co_return !some->end;
 }
 
-void Walk::take(const std::string& key, const Entry& entry) {
-    if (!page_.wants(key) || !page_.add(key)) return;
-    ListedObject& object = objects_.emplace_back(ListedObject{key, entry.attributes, {}});
-    if (key.ends_with('/')) {
-        object.attributes.size = 0;
-        object.etag = sealOfDirectory().etag;
-    } else if (entry.xattr) {
-        object.etag = Seal::stored(*entry.xattr, tree_.cluster(), entry.attributes).etag;
-    } else {
-        unsealed_.push_back(objects_.size() - 1);
+Task<> Walk::describe(Entry& entry, Outcome<>& outcome) {
+    if (!entry.inode) {
+        const auto described = co_await client::describe(tree_.client, entry.id);
+        if (described) entry.inode = *described;
+        else if (described.code() != Code::NotFound) outcome = described.error();
     }
-}
-
-Task<Outcome<>> Walk::visit(std::string key, Entry entry) {
-    const bool below = key.ends_with('/');
-    if (!page_.wants(key, below)) co_return Ok{};
-    bool listed = true;
-    if (below && page_.rolledUp(key)) {
-        CO_TRY(listed, co_await hasKey(entry, 0));
-    } else if (below && page_.wants(key)) {
-        CO_TRY(const Kind kind, co_await kindOf(entry));
-        listed = isObject(kind, entry.attributes);
-    }
-    if (listed) take(key, entry);
-    if (!below || page_.truncated()) co_return Ok{};
-    // The next page must begin behind this directory, or in it. So a common prefix that has more in it cannot be the end.
-    const auto common = page_.rolledUp(key);
-    if (entered_ >= kMostDirectories && key > page_.last() && common.value_or(key) == key) page_.endAt(key);
-    else if (!common && entry.attributes.entries > 0) CO_TRY_OK(co_await enter(key, entry.attributes));
+    if (!entry.inode || !entry.id.isDirectory() || !page_.rolledUp(entry.key)) co_return Ok{};
+    const auto found = co_await hasKey(*entry.inode, 0);
+    if (found) entry.has_key = *found;
+    else outcome = found.error();
     co_return Ok{};
 }
 
-// Not every entry gives a key. If the first ones do not fill the page, it reads the directory again for the next ones.
-Task<Outcome<>> Walk::enter(std::string base, Attributes dir) {
-    const Outcome<> allowed = co_await tree_.need(dir, kMayRead | kMaySearch);
-    if (allowed.is(Why::AccessDenied))
-        co_return Fault(Why::AccessDenied, "The key's user may not list the directory '" + base + "'.");
-    CO_TRY_OK(allowed);
-    for (std::string after; !page_.truncated();) {
-        entered_++;
-        const u64 most = kMostKeysInPage + 1;
-        CO_TRY(const Entries first, co_await firstOf(base, dir.inode, after, most));
-        for (const auto& [key, entry] : first) CO_TRY_OK(co_await visit(key, entry));
-        if (first.size() < most) break;
-        after = first.rbegin()->first;
-    }
+Task<> Walk::fetch(Entry& dir, Outcome<>& outcome) {
+    const auto below = [&](const std::string& key) { return key.starts_with(dir.key) ? key.substr(dir.key.size()) : ""; };
+    const u32 limit = static_cast<u32>(page_.room() + page_.room() / 8) + kLeastAsked;
+    const client::KeyQuery query{dir.id, below(prefix_), below(from_),
+                                 deep_,  limit,          {kEtagXattr, kKindXattr, client::kAccessAcl}};
+    auto reply = co_await client::listInOrder(tree_.client, query);
+    if (reply) dir.first = std::move(*reply);
+    else if (reply.code() == Code::NotFound) dir.first.emplace().end = true;
+    else outcome = reply.error();
     co_return Ok{};
 }
 
-Task<> Walk::fetchSeals(Outcome<>& outcome) {
-    while (outcome && !unsealed_.empty()) {
-        ListedObject& object = objects_[unsealed_.back()];
-        unsealed_.pop_back();
-        const auto value = co_await tree_.xattr(object.attributes.inode, kEtagXattr);
-        if (value) object.etag = Seal::stored(*value, tree_.cluster(), object.attributes).etag;
-        else outcome = value.error();
+Task<Outcome<>> Walk::visit(Entry& entry) {
+    const std::string& key = entry.key;
+    const bool below = entry.id.isDirectory();
+    if (entry.inode && isWanted(entry)) {
+        const bool listed = !below || (page_.rolledUp(key) ? entry.has_key : page_.wants(key) && isObject(*entry.inode));
+        if (listed && page_.add(key)) {
+            objects_.push_back({key, entry.inode->attributes, sealOf(tree_, *entry.inode).etag});
+            if (below) objects_.back().attributes.size = 0;
+        }
+        if (page_.truncated()) co_return Ok{};
+        directories_ += below && !page_.rolledUp(key) && !listed;
+        // The next page must begin behind this key, or below it. So a common prefix that has more in it cannot be the end.
+        if (tired() && (listed || (key > page_.last() && page_.rolledUp(key).value_or(key) == key)))
+            page_.endAt(listed ? page_.last() : key);
+        else if (isToEnter(entry)) CO_TRY_OK(co_await enter(entry));
+    } else if (tired() && key > page_.last() && !page_.rolledUp(key) && isUtf8(key)) {
+        page_.endAt(key);
     }
+    from_ = std::max(from_, !below ? key + '\0' : entry.entered ? key : beyond(key));
+    if (const auto common = page_.rolledUp(key); common && *common <= page_.last())
+        from_ = std::max(from_, beyond(std::string(*common)));
     co_return Ok{};
 }
 
-Task<Outcome<Listed>> Walk::finish() {
-    Outcome<> sealed = Ok{};
+Task<Outcome<>> Walk::visitAll(std::span<Entry> entries) {
+    Outcome<> outcome = Ok{};
     TaskGroup asked;
-    for (u32 n = 0; n < kSealsAtOnce; n++) asked.spawn(fetchSeals(sealed));
+    for (Entry& entry : entries)
+        if (isWanted(entry) && (!entry.inode || entry.id.isDirectory())) asked.spawn(describe(entry, outcome));
     co_await asked.all();
-    CO_TRY_OK(sealed);
-    co_return Listed{std::move(page_), std::move(objects_)};
+    u64 expected = 0; // keys, before the next entry
+    for (Entry& entry : entries) {
+        const bool enters = outcome && isWanted(entry) && isToEnter(entry) && tree_.need(*entry.inode, kMayRead | kMaySearch);
+        if (enters && expected <= page_.room()) asked.spawn(fetch(entry, outcome));
+        // What is in its subdirectories may fill the page.
+        if (enters && deep_ && entry.inode->attributes.nlink > 2) expected += kMostKeysInPage / 4;
+        expected += enters ? entry.inode->attributes.entries : 1;
+    }
+    co_await asked.all();
+    CO_TRY_OK(outcome);
+    for (Entry& entry : entries)
+        if (!page_.truncated()) CO_TRY_OK(co_await visit(entry));
+    co_return Ok{};
+}
+
+Task<Outcome<>> Walk::enter(Entry& dir) {
+    if (!tree_.need(*dir.inode, kMayRead | kMaySearch))
+        co_return Fault(Why::AccessDenied, "The key's user may not list the directory '" + dir.key + "'.");
+    for (bool end = false; !end && !page_.truncated() && (dir.key.empty() || from_ < beyond(dir.key)); dir.first.reset()) {
+        Outcome<> fetched = Ok{};
+        if (!dir.first) co_await fetch(dir, fetched);
+        CO_TRY_OK(fetched);
+        end = dir.first->end;
+        std::vector<Entry> entries;
+        for (client::KeyEntry& one : dir.first->entries)
+            entries.push_back({dir.key + one.key, one.inode, std::move(one.described), one.entered});
+        entries_ += entries.size();
+        for (std::size_t n = 0; n < entries.size() && !page_.truncated(); n += kEntriesAtOnce) {
+            const std::span<Entry> some = std::span(entries).subspan(n, std::min(kEntriesAtOnce, entries.size() - n));
+            CO_TRY_OK(co_await visitAll(some));
+        }
+    }
+    co_return Ok{};
 }
 
 } // namespace
@@ -167,15 +181,13 @@ Task<Outcome<Listed>> Walk::finish() {
 // The walk begins in the deepest directory that the prefix names.
 Task<Outcome<Listed>> listObjects(Tree& tree, std::string bucket, Listing listing) {
     const std::string base = listing.prefix.substr(0, listing.prefix.rfind('/') + 1);
-    const Outcome<KeyPath> path = base.empty() ? KeyPath() : pathOf(base);
-    const std::vector<std::string> directories = path ? path->directories : std::vector<std::string>();
-    CO_TRY(const Trail trail, co_await tree.follow(bucket, directories));
-    const bool possible = path && trail.whole && listing.most > 0;
-    Walk walk(tree, std::move(listing));
-    const Walk::Entry top{trail.last(), {}};
-    if (possible && base.empty()) CO_TRY_OK(co_await walk.enter(base, trail.last()));
-    if (possible && !base.empty()) CO_TRY_OK(co_await walk.visit(base, top));
-    co_return co_await walk.finish();
+    const Outcome<KeyPath> named = base.empty() ? KeyPath() : pathOf(base);
+    const KeyPath path = named ? *named : KeyPath();
+    CO_TRY(const Trail trail, co_await tree.follow(bucket, path));
+    Walk walk(tree, listing);
+    Walk::Entry top{base, trail.dir(), trail.last()};
+    if (named && trail.whole && listing.most > 0) CO_TRY_OK(co_await walk.begin(top));
+    co_return walk.finish();
 }
 
 } // namespace skua::s3

@@ -1,7 +1,7 @@
 // Lists a bucket in S3's order, by a depth-first walk in which the name of a directory ends with '/'.
 //
-// Shards give names in the order of their hashes. So each page reads the whole of every directory that it enters, and keeps only
-// the names that can be on the page. A page that has entered kMostDirectories ends early.
+// A shard walks its own directories. The gateway goes on in those that the shard has left out, and asks for several at once.
+// A page that has looked into kMostDirectories ends early.
 #pragma once
 
 #include "s3/protocol/page.h"

@@ -34,8 +34,10 @@ public:
 
     // --- reads. What they name must exist, or the client would be watching it when it is made in another volume ---
 
-    Result<> operator()(const Among<Lookup, ReadDir, GetParent, Versions, ListPast, GetPolicy> auto& op) { return own(op.dir); }
-    Result<> operator()(const Among<Open, ReadLink, GetXattr, ListXattr, PastContents, OpenPast, AskHolders> auto& op) {
+    Result<> operator()(const Among<Lookup, ReadDir, GetParent, Versions, ListPast, GetPolicy, ListKeys> auto& op) {
+        return own(op.dir);
+    }
+    Result<> operator()(const Among<Open, ReadLink, GetXattr, ListXattr, PastContents, OpenPast, AskHolders, OpenPath> auto& op) {
         return own(op.inode);
     }
     Result<> operator()(const OpenNamed& op) {
@@ -74,6 +76,8 @@ public:
     }
     // These are about the sender's own volume or sessions, or about totals.
     Result<> operator()(const Among<Usage, GetWaiting, Watch, PeekNotices, HolderAnswers, KeepLocks> auto&) { return Ok{}; }
+    // An upload is found only by keys with the same top directory as the one that began it.
+    Result<> operator()(const Among<GetUpload, ListUploads> auto&) { return Ok{}; }
     // Clients send an empty one to learn the shard's level.
     Result<> operator()(const CountUncommitted& op) { return op.blocks.empty() ? Ok{} : limits_.needAllVolumes(); }
     Result<> operator()(const Among<Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetVolumes> auto&) {
@@ -109,7 +113,11 @@ public:
         const Among<ReserveIds, KeepReservation, GetWriteKey, StageSpans, AbandonBlocks, EndLeases, ClaimSpace> auto&) {
         return write();
     }
-    Result<> operator()(const Among<Unlink, RemoveDirHere, Undelete, TakeLease, ReturnLease> auto& op) { return change(op.dir); }
+    Result<> operator()(const Among<AddPart, AbortUpload> auto&) { return write(); } // see GetUpload
+    Result<> operator()(
+        const Among<Unlink, RemoveDirHere, Undelete, TakeLease, ReturnLease, BeginUpload, FinishUpload> auto& op) {
+        return change(op.dir);
+    }
     Result<> operator()(
         const Among<SetAttr, SetXattr, RemoveXattr, SetContent, EditContent, RestoreContent, FoldContent> auto& op) {
         return change(op.inode);
@@ -162,7 +170,7 @@ public:
     // Shard::clientsMayAsk has refused these already.
     Result<> operator()(const Among<Fate, ServiceContents, FindGarbage, TakeGarbage, TakeRepairs, TakeMoves, OfferBlocks,
                                     AdoptBlocks, ReplaceBlock, DoneGarbage, RetireService, Deliver, Step, Purge, Delivered,
-                                    ReportQuota, FreeSooner, SetShardCount, RankVolumes> auto&) {
+                                    ReportQuota, FreeSooner, SetShardCount, RankVolumes, OrderDirectory> auto&) {
         return net::needsClusterKey();
     }
 

@@ -33,6 +33,9 @@ void checkNames(const store::Reader& rows, Problems& out) {
     Inodes::scan(rows, OnlyKey{}, [&](const InodeKey&, const Inode& row) { return name(row.content); });
     PastContentRows::scan(rows, OnlyKey{}, [&](const PastContentKey&, const PastContentRow& row) { return name(row.content); });
     Staged::scan(rows, OnlyKey{}, [&](const ContentKey& key, const StagedRow&) { return name(key.content); });
+    Uploads::scan(rows, OnlyKey{}, [&](const ContentKey& key, const UploadRow& row) {
+        return row.state == UploadState::kFinished || name(key.content);
+    });
     Expiries::scan(rows, OnlyKey{},
                    [&](const ExpiryKey& key, const Expiry&) { return key.kind != ExpiryKind::kDyingContent || name({key.id}); });
     SmallContents::scan(rows, OnlyKey{}, [&](const ContentKey& key, const SmallRow&) {

@@ -6,6 +6,7 @@
 #include <set>
 #include "core/data/geometry.h"
 #include "shard/check/invariants.h"
+#include "shard/check/object_rows.h"
 #include "shard/content/contents.h"
 #include "shard/content/patches.h"
 #include "shard/content/small_contents.h"
@@ -142,7 +143,7 @@ void noteNoSpans(const store::Reader& rows, ContentId content, Step& step) {
 
 // 4 and 10: its spans, their blocks, its on-service rows. False: not finished. Blocks that are referenced twice are found where
 // both spans are looked at in one step.
-bool checkContent(const store::Reader& rows, ContentId content, Step& step, Problems& out) {
+bool checkContent(const store::Reader& rows, ContentId content, Step& step, Problems& out, bool in_parts = false) {
     Unfinished& found = step.unfinished;
     if (found.spans == 0 && step.bare_from <= content && content < step.bare_to) return true;
     std::set<BlockId> seen;
@@ -155,7 +156,8 @@ bool checkContent(const store::Reader& rows, ContentId content, Step& step, Prob
                 found.next = key.offset;
                 return finished = false;
             }
-            checkSpanRow(content, key, s, found.covered, seen, on, out);
+            const bool begins_part = in_parts && s.offset > found.covered && s.offset % kPartStride == 0;
+            checkSpanRow(content, key, s, begins_part ? s.offset : found.covered, seen, on, out);
             if (s.repeats && !isCounted(rows, content, s, seen))
                 out.push_back(fmt::format("content {} span at {}: no earlier row counts its blocks", content.value, s.offset));
             found.covered = s.end();
@@ -243,6 +245,17 @@ bool checkInode(const store::Reader& rows, InodeId id, const Inode& row, Step& s
         out.push_back(who + ": its id, its mode and its row have different types");
     if (is_file) return checkNamed(rows, who, row, step, out);
     return !row.directory || checkDirectory(rows, id, row, step, out);
+}
+
+bool checkUpload(const store::Reader& rows, const ContentKey& key, const UploadRow& row, Step& step, Problems& out) {
+    if (!step.same(row.until.value, row.stored ^ row.next_part)) return true;
+    if (row.state != UploadState::kFinished) {
+        if (!checkContent(rows, key.content, step, out, /*in_parts=*/true)) return false;
+        if (step.unfinished.stored != row.stored)
+            out.push_back(fmt::format("upload {} has other spans than its row says", key.content.value));
+    }
+    checkRow(rows, key, row, out);
+    return true;
 }
 
 // 5 for the garbage rows of one content on one service, which stand together.
@@ -371,6 +384,12 @@ Result<> inParts(std::string_view order, std::string& cursor, u32 budget, F&& ch
     return Ok{};
 }
 
+// Of a table whose rows are checked one by one.
+template <class T>
+bool checkRows(const store::Reader& rows, std::string& after, Step& step, Problems& out) {
+    return part<T>(rows, after, step, [&](const auto& key, const auto& row) { return checkRow(rows, key, row, out), true; });
+}
+
 bool checkTable(const store::Reader& rows, char table, std::string& after, Step& step, Problems& out,
                 std::vector<std::string>& facts, bool volumes) {
     InodeId last_dir, its_volume;
@@ -389,13 +408,14 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
             });
         case 'e': {
             InodeId there;
+            std::optional<Inode> dir;
             return part<Entries>(rows, after, step, [&](const EntryKey& key, const Entry& row) {
                 if (!row.target.none()) facts.push_back(fmt::format("entry {} {}", key.dir.value, row.target.value));
                 tellVolume(key.dir, row.target);
                 if (row.lock != TxnId{}) facts.push_back(lockFact(row.lock, key.dir, {}, key.name));
-                if (key.dir != there && !Inodes::has(rows, {key.dir}))
-                    out.push_back(fmt::format("an entry of directory {}, which is not there", key.dir.value));
-                else there = key.dir;
+                if (std::exchange(there, key.dir) != key.dir) dir = Inodes::get(rows, {key.dir});
+                if (dir && dir->directory) checkOrdered(rows, dir->directory->order, key, row, out);
+                else out.push_back(fmt::format("an entry of directory {}, which is not there", key.dir.value));
                 return true;
             });
         }
@@ -419,6 +439,14 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
                     out.push_back(fmt::format("staged content {} has other spans than its row says", key.content.value));
                 return true;
             });
+        case 'I':
+            return part<Uploads>(rows, after, step, [&](const ContentKey& key, const UploadRow& row) {
+                return checkUpload(rows, key, row, step, out);
+            });
+        case 'E': return checkRows<Ordered>(rows, after, step, out);
+        case 'U': return checkRows<ListedUploads>(rows, after, step, out);
+        case 'D': return checkRows<DirUploads>(rows, after, step, out);
+        case 'T': return checkRows<Parts>(rows, after, step, out);
         case 'o':
             return part<OnServices>(rows, after, step, [&](const OnServiceKey& key, const OnService& row) {
                 return checkOnService(rows, key, row, step, out);
@@ -442,7 +470,7 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
 
 Result<> checkPart(const store::Reader& rows, std::string& cursor, u32 budget, Problems& problems,
                    std::vector<std::string>& facts, bool volumes) {
-    return inParts("ievptogq", cursor, budget, [&](char table, std::string& after, Step& step) {
+    return inParts("ievptIEUDTogq", cursor, budget, [&](char table, std::string& after, Step& step) {
         return checkTable(rows, table, after, step, problems, facts, volumes);
     });
 }
@@ -462,7 +490,7 @@ Result<> countPart(const store::Reader& rows, std::string& cursor, u32 budget, T
         if (volumes) *volumes += totals::digestOf(volume, more);
         return true;
     };
-    return inParts("ivg", cursor, budget, [&](char table, std::string& after, Step& step) {
+    return inParts("ivIg", cursor, budget, [&](char table, std::string& after, Step& step) {
         switch (table) {
             case 'i':
                 return part<Inodes>(rows, after, step, [&](const InodeKey& key, const Inode& row) {
@@ -475,6 +503,11 @@ Result<> countPart(const store::Reader& rows, std::string& cursor, u32 budget, T
             case 'v':
                 return part<PastContentRows>(rows, after, step, [&](const PastContentKey&, const PastContentRow& row) {
                     return count(row.volume, {.past_bytes = static_cast<i64>(row.stored)});
+                });
+            case 'I':
+                return part<Uploads>(rows, after, step, [&](const ContentKey&, const UploadRow& row) {
+                    const TotalsRow one{.inodes = 1, .files = 1, .bytes = static_cast<i64>(row.stored)};
+                    return row.state == UploadState::kFinished || count(row.volume, one);
                 });
             default:
                 return part<Garbage>(rows, after, step, [&](const GarbageKey&, const Nothing&) {

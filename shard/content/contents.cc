@@ -30,24 +30,6 @@ std::vector<BlockId> idsOf(const std::vector<SpanWithProofs>& spans) {
     return ids;
 }
 
-// Puts `spans` behind `covered`, which it moves on; the caller has checked the reservation.
-Result<> append(Context& ctx, ReservationId reservation, ContentId content, const std::vector<SpanWithProofs>& spans,
-                u64& covered, u64& stored) {
-    if (spans.size() > kMaxSpansPerCommit) return Error(Code::Invalid, "too many spans in one request: stage them in batches");
-    SpanRowsOf rows(ctx, content);
-    for (const SpanWithProofs& s : spans) {
-        TRY_OK(checkSpan(content, reservation, s.span));
-        if (s.span.offset != covered)
-            return badSpan(s.span, "expected at " + std::to_string(covered) + ", without gap or overlap");
-        covered = s.span.end();
-        rows.put(s.span);
-    }
-    TRY_OK(reservations::useBlocks(ctx, reservation, content, idsOf(spans)));
-    rows.finish();
-    stored += rows.stored();
-    return Ok{};
-}
-
 // Removes some spans of a content that nobody names any more. True: more are left.
 bool dieALittle(Context& ctx, ContentId content) {
     SpanRowsOf rows(ctx, content);
@@ -188,6 +170,23 @@ Result<> checkSpan(ContentId content, ReservationId reservation, const SpanRecor
 
 // --- a content comes ----------------------------------------------------------------------------------------
 
+Result<> append(Context& ctx, ReservationId reservation, ContentId content, const std::vector<SpanWithProofs>& spans,
+                u64& covered, u64& stored, u32 most_spans) {
+    if (spans.size() > most_spans) return Error(Code::Invalid, "too many spans in one request: stage them in batches");
+    SpanRowsOf rows(ctx, content);
+    for (const SpanWithProofs& s : spans) {
+        TRY_OK(checkSpan(content, reservation, s.span));
+        if (s.span.offset != covered)
+            return badSpan(s.span, "expected at " + std::to_string(covered) + ", without gap or overlap");
+        covered = s.span.end();
+        rows.put(s.span);
+    }
+    TRY_OK(reservations::useBlocks(ctx, reservation, content, idsOf(spans)));
+    rows.finish();
+    stored += rows.stored();
+    return Ok{};
+}
+
 Result<StageSpans::Reply> stage(Context& ctx, const StageSpans& op) {
     if (!op.content.wellFormed() || op.content.none()) return Error(Code::Invalid, "no content id");
     if (op.spans.empty()) return Error(Code::Invalid, "nothing to stage");
@@ -277,6 +276,11 @@ Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode) {
 void inodeDied(Context& ctx, InodeId id, const Inode& inode) {
     if (!inode.content.none()) dieWith(ctx, inode);
     pastsDie(ctx, id);
+}
+
+void abandon(Context& ctx, ContentId content) {
+    ContentVolumes::erase(ctx.rows, {content});
+    die(ctx, content);
 }
 
 Result<> purgePast(Context& ctx, InodeId id, Wall until) {

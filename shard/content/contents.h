@@ -32,6 +32,9 @@ Result<> checkProof(const Reading&, const BlockRef&, u32 length, const Proof&);
 Result<> checkSpan(ContentId, ReservationId, const SpanRecord&);
 
 // --- a content comes ----------------------------------------------------------------------------------------
+// Puts the spans at `covered`, and adds their bytes to both numbers. The caller has checked the reservation.
+Result<> append(Context&, ReservationId, ContentId, const std::vector<SpanWithProofs>&, u64& covered, u64& stored,
+                u32 most_spans = kMaxSpansPerCommit);
 Result<StageSpans::Reply> stage(Context&, const StageSpans&);
 // A whole new content, with what was staged of it, for `inode`: sets its content, generation, size, stored
 // and inline bytes, and leaves the rest. The inode's row is the caller's to store.
@@ -47,6 +50,8 @@ void toPast(Context&, InodeId, const Inode&);
 Result<> restore(Context&, InodeId, Wall until, Inode& inode);
 // The inode is dead: its current content and its past ones go, in bounded steps.
 void inodeDied(Context&, InodeId, const Inode&);
+// A content that no inode has had goes, likewise.
+void abandon(Context&, ContentId);
 // Ends the retention, not the 30 minutes.
 Result<> purgePast(Context&, InodeId, Wall until);
 

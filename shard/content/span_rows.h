@@ -1,5 +1,5 @@
 // Span rows of one content, and the on-service rows that count their blocks: changed together or not at all.
-// For contents*.cc only.
+// For this folder only.
 #pragma once
 
 #include <map>

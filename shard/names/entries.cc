@@ -3,6 +3,7 @@
 #include "core/data/names.h"
 #include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
+#include "shard/names/order.h"
 
 namespace skua::shard {
 
@@ -15,11 +16,13 @@ Error show(Code code, const std::string& name) { return Error(code, "name " + na
 // The directory changes with its entries.
 void touch(const Context& ctx, Dir& dir) { dir.row.mtime = dir.row.ctime = ctx.stamp(); }
 
-void gains(Dir& dir, InodeId target) {
+void gains(Context& ctx, Dir& dir, const std::string& name, InodeId target) {
+    if (dir.row.directory->order != Order::kNone) Ordered::put(ctx.rows, {dir.id, order::keyOf(name, target)}, {target});
     dir.row.directory->entries++;
     if (target.isDirectory()) dir.row.nlink++;
 }
-void loses(Dir& dir, InodeId target) {
+void loses(Context& ctx, Dir& dir, const std::string& name, InodeId target) {
+    if (dir.row.directory->order != Order::kNone) Ordered::erase(ctx.rows, {dir.id, order::keyOf(name, target)});
     dir.row.directory->entries--;
     if (target.isDirectory()) dir.row.nlink--;
 }
@@ -44,11 +47,11 @@ void toPast(Context& ctx, const Dir& dir, const std::string& name, const Entry& 
 void setOver(Context& ctx, Dir& dir, const EntryKey& key, const std::optional<Entry>& there, InodeId target, bool past,
              ClientId hold) {
     if (there && !there->target.none()) {
-        loses(dir, there->target);
+        loses(ctx, dir, key.name, there->target);
         if (past) toPast(ctx, dir, key.name, *there, hold, /*replaced=*/true, {});
     }
     Entries::put(ctx.rows, key, {target, ctx.now.wall, TxnId{}});
-    gains(dir, target);
+    gains(ctx, dir, key.name, target);
     touch(ctx, dir);
 }
 
@@ -85,7 +88,7 @@ Result<> add(Context& ctx, Dir& dir, const std::string& name, InodeId target, Tx
     TRY_OK(checkUnlocked(there, txn));
     if (there && !there->target.none()) return Error::exists(there->target);
     Entries::put(ctx.rows, key, {target, ctx.now.wall, TxnId{}});
-    gains(dir, target);
+    gains(ctx, dir, name, target);
     touch(ctx, dir);
     return Ok{};
 }
@@ -114,7 +117,7 @@ Result<> remove(Context& ctx, Dir& dir, const std::string& name, bool past, Clie
     TRY_OK(checkUnlocked(there, txn));
     if (!there || there->target.none()) return show(Code::NotFound, name);
     Entries::erase(ctx.rows, key);
-    loses(dir, there->target);
+    loses(ctx, dir, name, there->target);
     touch(ctx, dir);
     if (past) toPast(ctx, dir, name, *there, hold, /*replaced=*/false, remover);
     return Ok{};
@@ -136,6 +139,24 @@ Result<InodeId> replace(Context& ctx, InodeId id, const std::string& name, Inode
     setOver(ctx, dir, key, there, target, /*past=*/true, {});
     store(ctx, dir);
     return old;
+}
+
+Result<> checkExpected(const store::Reader& rows, InodeId dir, const std::string& name, const Expected& expected) {
+    TRY_OK(checkName(name));
+    const auto entry = visible(rows, dir, name);
+    if (!entry || entry->target != expected.inode) return show(Code::Conflict, name);
+    const auto row = Inodes::get(rows, {expected.inode});
+    if (row && ContentVersion{row->content, row->generation} != expected.version) return show(Code::Conflict, name);
+    return Ok{};
+}
+
+Result<InodeId> commit(Context& ctx, InodeId dir, const std::string& name, InodeId file, CommitMode mode,
+                       const std::optional<Expected>& expected) {
+    if (expected) TRY_OK(checkExpected(ctx.rows, dir, name, *expected));
+    if (mode == CommitMode::kReplace) return replace(ctx, dir, name, file);
+    if (mode != CommitMode::kCreate) return Error(Code::Invalid, "no such mode of committing");
+    TRY_OK(add(ctx, dir, name, file));
+    return InodeId{};
 }
 
 Result<PastEntryRow> loadPast(const store::Reader& rows, const PastEntryKey& key) {

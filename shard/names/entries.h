@@ -46,6 +46,9 @@ void store(Context&, const Dir&); // call once after the changes
 // CommitFile's replace: what was there becomes past and the name names `target`. Returns the old target or 0.
 // IsDirectory if that is what is there.
 Result<InodeId> replace(Context&, InodeId dir, const std::string& name, InodeId target);
+Result<> checkExpected(const store::Reader&, InodeId dir, const std::string& name, const Expected&);
+// add() or replace() of a new file, if the condition holds.
+Result<InodeId> commit(Context&, InodeId dir, const std::string& name, InodeId file, CommitMode, const std::optional<Expected>&);
 
 // --- past entries ---
 Result<PastEntryRow> loadPast(const store::Reader&, const PastEntryKey&);

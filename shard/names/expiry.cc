@@ -42,6 +42,8 @@ void run(Context& ctx, const ExpiryKey& key, const Expiry& row) {
         case ExpiryKind::kLockSession: return expire<ExpiryKind::kLockSession>(ctx, key, row);
         case ExpiryKind::kLeaseSession: return expire<ExpiryKind::kLeaseSession>(ctx, key, row);
         case ExpiryKind::kLateAnswer: return expire<ExpiryKind::kLateAnswer>(ctx, key, row);
+        case ExpiryKind::kOrdering: return expire<ExpiryKind::kOrdering>(ctx, key, row);
+        case ExpiryKind::kUpload: return expire<ExpiryKind::kUpload>(ctx, key, row);
     }
 }
 

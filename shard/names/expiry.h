@@ -52,6 +52,10 @@ template <>
 void expire<ExpiryKind::kLeaseSession>(Context&, const ExpiryKey&, const Expiry&);
 template <>
 void expire<ExpiryKind::kLateAnswer>(Context&, const ExpiryKey&, const Expiry&);
+template <>
+void expire<ExpiryKind::kOrdering>(Context&, const ExpiryKey&, const Expiry&);
+template <>
+void expire<ExpiryKind::kUpload>(Context&, const ExpiryKey&, const Expiry&);
 
 // When what stops being visible now may be purged: retention by `policy`, and never within kSafeAge.
 struct Fate {

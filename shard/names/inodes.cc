@@ -29,16 +29,6 @@ void addUsage(TotalsRow& totals, const Inode& row, i64 sign) {
 
 bool hasSpans(const Inode& row) { return !row.content.none() && !small::is(row); }
 
-void recount(Context& ctx, const std::optional<Inode>& before, const Inode* after) {
-    TotalsRow difference;
-    if (before) addUsage(difference, *before, -1);
-    if (after) addUsage(difference, *after, 1);
-    if (before || after) totals::add(ctx, difference, after ? after->volume : before->volume);
-    if (after && !after->volume.none() && hasSpans(*after) && !(before && before->content == after->content && hasSpans(*before)))
-        ContentVolumes::put(ctx.rows, {after->content}, {after->volume});
-    quotas::count(ctx, before ? &*before : nullptr, after);
-}
-
 bool keptAlive(const Context& ctx, InodeId id, const Inode& row) {
     if (row.directory) {
         if (!row.directory->closed || row.pins > 0) return true;
@@ -52,6 +42,16 @@ bool keptAlive(const Context& ctx, InodeId id, const Inode& row) {
 }
 
 } // namespace
+
+void recount(Context& ctx, const std::optional<Inode>& before, const Inode* after) {
+    TotalsRow difference;
+    if (before) addUsage(difference, *before, -1);
+    if (after) addUsage(difference, *after, 1);
+    if (before || after) totals::add(ctx, difference, after ? after->volume : before->volume);
+    if (after && !after->volume.none() && hasSpans(*after) && !(before && before->content == after->content && hasSpans(*before)))
+        ContentVolumes::put(ctx.rows, {after->content}, {after->volume});
+    quotas::count(ctx, before ? &*before : nullptr, after);
+}
 
 Result<Inode> load(const ShardConfig& config, const store::Reader& rows, InodeId id) {
     if (!id.wellFormed()) return Error(Code::Invalid, "that is no inode's id");
@@ -189,6 +189,21 @@ Result<> checkXattrs(const std::vector<Xattr>& xattrs) {
     }
     if (bytes > kMaxXattrs) return Error(Code::NoSpace, "attributes take at most 4 KiB in all");
     return Ok{};
+}
+
+Result<> setXattrs(Inode& row, const std::vector<Xattr>& xattrs) {
+    row.xattrs = xattrs;
+    std::ranges::sort(row.xattrs, {}, &Xattr::name);
+    if (std::ranges::adjacent_find(row.xattrs, {}, &Xattr::name) == row.xattrs.end()) return Ok{};
+    return Error(Code::Invalid, "an attribute is there twice");
+}
+
+Result<> makeDirectory(Inode& row, InodeId parent, const DirectoryTraits& traits) {
+    TRY_OK(checkXattrs(traits.xattrs));
+    row.directory.emplace();
+    row.directory->parent = parent;
+    if (traits.ordered) row.directory->order = Order::kComplete;
+    return setXattrs(row, traits.xattrs);
 }
 
 } // namespace skua::shard::inodes

@@ -18,6 +18,8 @@ void store(Context&, InodeId, const Inode&);
 // The same, of one that was not there.
 void add(Context&, InodeId, const Inode&);
 void remove(Context&, InodeId);
+// The part of those three that changes the totals and the quota, for what counts as a file without being one yet.
+void recount(Context&, const std::optional<Inode>& before, const Inode* after);
 
 Attributes attributesOf(InodeId, const Inode&);
 // None where the inode lives elsewhere or is gone.
@@ -56,5 +58,9 @@ void setSome(Inode& row, const Op& op) {
 Result<> checkXattr(std::string_view name, const Bytes& value);
 // All of them together: NoSpace over kMaxXattrs.
 Result<> checkXattrs(const std::vector<Xattr>&);
+// Of a new inode, after checkXattrs(). Invalid: two have the same name.
+Result<> setXattrs(Inode&, const std::vector<Xattr>&);
+// Turns a fresh() row into a directory's, except for its policy and its volume.
+Result<> makeDirectory(Inode&, InodeId parent, const DirectoryTraits&);
 
 } // namespace skua::shard::inodes

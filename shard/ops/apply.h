@@ -43,6 +43,13 @@ template <>
 Result<> admit<RemoveDirHere>(const Reading&, const RemoveDirHere&);
 template <>
 Result<> admit<TakeLease>(const Reading&, const TakeLease&);
+template <>
+Result<> admit<AddPart>(const Reading&, const AddPart&);
+template <>
+Result<> admit<FinishUpload>(const Reading&, const FinishUpload&);
+
+template <>
+Result<Open::Reply> read<Open>(const Reading&, const Open&);
 
 // The operations that a batch runs (ops/commit_batch.cc).
 template <>

@@ -1,5 +1,6 @@
 // A closed directory is removed, or about to be: nothing can be made in it, and its own past entry pins it.
 #include "core/base/probe.h"
+#include "shard/content/uploads.h"
 #include "shard/names/holds.h"
 #include "shard/names/inodes.h"
 #include "shard/names/policy.h"
@@ -18,6 +19,9 @@ Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
     if (row.directory->entries != 0) return Code::NotEmpty;
     if (ctx.now.has(Feature::kDirectoryHolds) && holds::heldByAnother(ctx, op.dir))
         return Error(Code::NotEmpty, "a program on a mount is writing a new file in this directory");
+    if (op.if_unused && Described{{}, row.xattrs}.xattr(op.if_unused->name) != op.if_unused->value.value)
+        return Error(Code::NotEmpty, "another client has changed this directory");
+    if (op.if_unused && uploads::anyIn(ctx.rows, op.dir)) return Error(Code::NotEmpty, "this directory has unfinished uploads");
     bool locked = false;
     Entries::scan(ctx.rows, DirPrefix{op.dir}, [&](const EntryKey&, const Entry&) { return !(locked = true); });
     if (locked) PROBE("an empty directory has a locked name");

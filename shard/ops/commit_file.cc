@@ -24,21 +24,11 @@ Result<CommitFile::Reply> apply(Context& ctx, const CommitFile& op) {
     if (op.mtime != Wall{}) inode.mtime = op.mtime;
     inode.ctime = changeTime(op.ctime, {}, ctx.stamp());
     inode.birth = op.birth == Wall{} ? inode.ctime : std::min(op.birth, inode.ctime);
-    inode.xattrs = op.xattrs;
-    std::sort(inode.xattrs.begin(), inode.xattrs.end(), [](const Xattr& a, const Xattr& b) { return a.name < b.name; });
-    auto same = [](const Xattr& a, const Xattr& b) { return a.name == b.name; };
-    if (std::adjacent_find(inode.xattrs.begin(), inode.xattrs.end(), same) != inode.xattrs.end())
-        return Error(Code::Invalid, "an attribute is there twice");
+    TRY_OK(inodes::setXattrs(inode, op.xattrs));
     inodes::placeIn(ctx.rows, op.dir, inode);
     inodes::add(ctx, op.inode, inode);
     CommitFile::Reply reply;
-    if (op.commit_mode == CommitMode::kReplace) {
-        TRY(reply.replaced, entries::replace(ctx, op.dir, op.name, op.inode));
-    } else if (op.commit_mode == CommitMode::kCreate) {
-        TRY_OK(entries::add(ctx, op.dir, op.name, op.inode));
-    } else {
-        return Error(Code::Invalid, "no such mode of committing");
-    }
+    TRY(reply.replaced, entries::commit(ctx, op.dir, op.name, op.inode, op.commit_mode, op.expected));
     reply.attributes = inodes::attributesOf(op.inode, inode);
     if (inode.birth != ctx.stamp()) reply.named = ctx.stamp();
     return reply;

@@ -9,8 +9,7 @@ template <>
 Result<CreateDir::Reply> act<CreateDir>(Context& ctx, TxnId, const CreateDir& op) {
     if (!op.parent.isDirectory() || !op.parent.wellFormed()) return Error(Code::Invalid, "the parent is no directory");
     TRY(Inode row, inodes::fresh(ctx, op.dir, InodeType::kDirectory, S_IFDIR | (op.mode & 07777), op.uid, op.gid));
-    row.directory.emplace();
-    row.directory->parent = op.parent;
+    TRY_OK(inodes::makeDirectory(row, op.parent, op.traits));
     row.volume = op.volume;
     row.directory->own = op.own;
     row.directory->resolved = inherit(op.own, inherit(op.above, ctx.config.policy)); // another one may come with SetParent

@@ -1,6 +1,7 @@
 // Endangered: which contents miss blocks. The on-service rows name the candidates, so contents that are whole are not looked at.
 #include <algorithm>
 #include "shard/content/contents.h"
+#include "shard/content/uploads.h"
 #include "shard/ops/apply.h"
 #include "shard/repair/candidates.h"
 
@@ -43,7 +44,8 @@ Result<Endangered::Reply> read(const Reading& r, const Endangered& op) {
             },
             SpanKey{content, content == op.content ? op.offset : 0});
         // What is still being written is no file yet.
-        if (found.spans > 0 && !Staged::has(r.rows, {content})) reply.contents.push_back(found);
+        if (found.spans > 0 && !Staged::has(r.rows, {content}) && !uploads::isUnfinished(r.rows, content))
+            reply.contents.push_back(found);
         if (!whole) return reply;
     }
     if (next.more_after) reply.content = {next.more_after->value + 1};

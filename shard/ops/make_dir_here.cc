@@ -18,8 +18,7 @@ Result<MakeDirHere::Reply> apply<MakeDirHere>(Context& ctx, const MakeDirHere& o
     TRY_OK(entries::add(ctx, dir, op.name, op.inode));
     entries::store(ctx, dir);
     TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kDirectory, S_IFDIR | (op.mode & 07777), op.uid, op.gid));
-    row.directory.emplace();
-    row.directory->parent = op.dir;
+    TRY_OK(inodes::makeDirectory(row, op.dir, op.traits));
     row.volume = dir.row.volume;
     row.directory->resolved = inherit(dir.row.directory->resolved, ctx.config.policy);
     // The holder of a lease could not check the quota.
@@ -55,7 +54,7 @@ Result<> admit<RemoveDirHere>(const Reading& r, const RemoveDirHere& op) {
 template <>
 Result<RemoveDirHere::Reply> apply<RemoveDirHere>(Context& ctx, const RemoveDirHere& op) {
     TRY(const InodeId removed, directoryNamed(ctx.config, ctx.rows, op));
-    TRY_OK(act<CloseDir>(ctx, TxnId{}, CloseDir{removed}));
+    TRY_OK(act<CloseDir>(ctx, TxnId{}, CloseDir{removed, false, op.if_unused}));
     TRY(auto dir, entries::open(ctx, op.dir));
     TRY_OK(entries::remove(ctx, dir, op.name, /*past=*/true, {}, {}, op.remover));
     entries::store(ctx, dir);

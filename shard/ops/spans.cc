@@ -3,6 +3,7 @@
 #include "core/data/receipt.h"
 #include "shard/content/contents.h"
 #include "shard/content/patches.h"
+#include "shard/content/uploads.h"
 #include "shard/ops/apply.h"
 
 namespace skua::shard {
@@ -18,12 +19,14 @@ Result<Spans::Reply> read(const Reading& r, const Spans& op) {
         return key;
     }
     const bool any = r.server && op.generation == Generation{};
-    if (!any && Staged::has(r.rows, {op.content})) return Error(Code::Stale, "this content is not committed yet");
+    const bool upload = uploads::isUnfinished(r.rows, op.content);
+    if (!any && (upload || Staged::has(r.rows, {op.content}))) return Error(Code::Stale, "this content is not committed yet");
     const EditedRow edited = Edited::get(r.rows, {op.content}).value_or(EditedRow{kFirstGeneration});
-    if (!any && (op.generation < edited.lastReshaped() || op.generation > edited.generation))
+    if (!any && (op.generation < (op.exact ? edited.generation : edited.lastReshaped()) || op.generation > edited.generation))
         return Error(Code::Stale, "the content has another generation: open the file again");
     Spans::Reply reply;
-    reply.more = contents::readSpans(r.rows, op.content, op.from, std::clamp(op.limit, 1u, contents::kMostSpans), reply.spans);
+    const u32 limit = std::clamp(op.limit, 1u, contents::kMostSpans);
+    reply.more = (upload ? uploads::readSpans : contents::readSpans)(r.rows, op.content, op.from, limit, reply.spans);
     if (reply.spans.empty() && op.from == 0 && !Edited::has(r.rows, {op.content}))
         return Error(Code::Stale, "this content has no spans, or not any more: open the file again");
     if (!any) reply.patches = readPatches(r.rows, op.content, op.from, op.limit, reply.spans, reply.more);

@@ -27,6 +27,9 @@ struct Held {
     LeaseSessionRow session;
 };
 std::optional<Held> on(const Reading&, InodeId dir);
+inline bool isLeased(const store::Reader& rows, const Inode& row) {
+    return row.lease != 0 && LeaseSessions::has(rows, {row.lease});
+}
 // A lease that must end before the shard may answer this request.
 std::optional<Held> inTheWay(const Reading&, const Request&);
 void end(Context&, u64 token);

@@ -53,28 +53,28 @@ def the_level_rises_by_word_when_every_server_is_there():
         wait_for(lambda: not upgrade(c)["waits"], 30, "that blocks-1 is back")
 
         done = upgrade(c, "--finish")
-        assert (done["level"], done["under_way"], done["held"]) == (9, False, False), done
-        assert set(formats(c).values()) == {9}, formats(c)
+        assert (done["level"], done["under_way"], done["held"]) == (10, False, False), done
+        assert set(formats(c).values()) == {10}, formats(c)
         c.skua("put", "/after", input=b"after" * 100_000)
         c.cluster("down")
         c.up()
         assert c.skua("cat", "/before").stdout == b"before" * 100_000 and c.skua("cat", "/after").stdout == b"after" * 100_000
         wait_for(lambda: c.status()["healthy"], 30, "that it is healthy")
-        assert c.status()["level"] == 9 and not upgrade(c)["under_way"]
+        assert c.status()["level"] == 10 and not upgrade(c)["under_way"]
         assert b"no problems found" in c.skua("admin", "fsck").stdout
 
 
 @promise
 def a_new_cluster_has_the_newest_level_at_once():
     with Cluster(disks=1, shards=2) as c:
-        wait_for(lambda: set(formats(c).values()) == {9}, 60, "the newest format in every folder")
+        wait_for(lambda: set(formats(c).values()) == {10}, 60, "the newest format in every folder")
         wait_for(lambda: not upgrade(c)["under_way"], 30, "that every group has it")
 
 
 @promise
 def a_folder_of_a_later_release_is_refused_and_stays_as_it_is():
     with Cluster(disks=1, shards=1) as c:
-        wait_for(lambda: set(formats(c).values()) == {9}, 60, "the newest format in every folder")
+        wait_for(lambda: set(formats(c).values()) == {10}, 60, "the newest format in every folder")
         c.cluster("down")
         for name, folder, key in (("shard-0", "shard-0", "format"), ("blocks-0", "blocks-0/disk0", "version")):
             path = os.path.join(c.dir, folder)

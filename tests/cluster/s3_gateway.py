@@ -8,7 +8,7 @@ import subprocess
 import sys
 import tempfile
 
-from harness import ROOT, Skip, limit, wait_for
+from harness import ROOT, Skip, limit, run, wait_for
 
 sys.path.insert(0, f"{ROOT}/build/s3-clients")
 for variable in [name for name in os.environ if name.startswith("AWS_") or name.lower().endswith("_proxy")]:
@@ -36,6 +36,15 @@ def client(url, key, verify=None, **config):
     config = botocore.config.Config(**{"retries": {"total_max_attempts": 1}, "read_timeout": limit(60), **config})
     return boto3.session.Session().client("s3", endpoint_url=url, region_name="us-east-1", verify=verify, config=config,
                                           aws_access_key_id=key["AWS_ACCESS_KEY_ID"], aws_secret_access_key=key["AWS_SECRET_ACCESS_KEY"])
+
+
+def run_client(c, gateway, key, packages, *command):
+    """Runs a program that finds the gateway by the usual variables. Python finds the packages in build/PACKAGES."""
+    if not os.path.isdir(f"{ROOT}/build/{packages}"):
+        raise Skip(f"build/{packages} is missing; see tools/deps.sh")
+    env = {**key, "AWS_ENDPOINT_URL": gateway.url, "AWS_REGION": "us-east-1", "AWS_DEFAULT_REGION": "us-east-1", "HOME": c.scratch,
+           "PYTHONPATH": f"{ROOT}/build/{packages}"}
+    return run(*command, env=env, timeout=limit(120)).stdout
 
 
 def error_of(call, **arguments):

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """The S3 gateway with requests that are malformed, too large or too slow, and what it tells its operator."""
+import contextlib
 import os
 import re
 import sys
@@ -63,7 +64,7 @@ def bad_requests_are_refused_before_their_bodies_and_change_nothing():
 
 
 @promise
-def slow_and_surplus_connections_end_and_an_edit_ends_a_download():
+def slow_and_surplus_connections_end_and_a_download_never_shows_a_later_edit():
     with Cluster(disks=6, shards=1) as c:
         key = s3_key(c, "lab")
         with Gateway(c, "--connections", 2) as gateway, gateway.connect(), gateway.connect(), gateway.connect() as third:
@@ -77,16 +78,34 @@ def slow_and_surplus_connections_end_and_an_edit_ends_a_download():
         with Gateway(c, "--timeout", "10m") as gateway:
             s3 = client(gateway.url, key)
             s3.create_bucket(Bucket="data")
-            s3.put_object(Bucket="data", Key="f", Body=bytes(40 << 20))
+            c.skua("policy", "set", "/data", "scheme=1+0", "span=256K")     # The reader has to ask for further spans.
+            s3.put_object(Bucket="data", Key="f", Body=bytes(80 << 20))
             with gateway.connect() as s, open(f"{c.mount()}/data/f", "r+b") as f:
                 s.sendall(gateway.head(key, "GET", "/data/f", {}))
                 received = len(s.recv(1))
-                os.pwrite(f.fileno(), b"edit", (40 << 20) - 4)
+                os.pwrite(f.fileno(), b"edit", (80 << 20) - 4)
                 os.fsync(f.fileno())
                 while some := s.recv(1 << 20):
                     received += len(some)
-                assert received < 40 << 20
+                assert received < 80 << 20
             assert body_of(s3, "f", Range="bytes=-4") == b"edit"
+
+
+@promise
+def stalled_uploads_wait_in_the_spool_and_keep_no_other_one_waiting():
+    with Cluster(disks=6, shards=1) as c, Gateway(c, "--memory", "1M", "--spool", c.scratch, "--loops", 1) as gateway, contextlib.ExitStack() as stack:
+        key, data = s3_key(c, "lab"), os.urandom(20 << 20)
+        s3 = client(gateway.url, key)
+        s3.create_bucket(Bucket="data")
+        stalled = [stack.enter_context(gateway.connect()) for _ in range(5)]
+        for n, s in enumerate(stalled):     # The first one stalls in its second span.
+            s.sendall(gateway.head(key, "PUT", f"/data/{n}", {"Content-Length": str(len(data))}) + data[:(15 if n else 17) << 20])
+        s3.put_object(Bucket="data", Key="fast", Body=data)
+        opened = f"/proc/{gateway.process.pid}/fd"
+        assert any(os.path.realpath(f"{opened}/{fd}").startswith(f"{c.scratch}/#") for fd in os.listdir(opened))
+        for n, s in enumerate(stalled):
+            s.sendall(data[(15 if n else 17) << 20:])
+            assert response_on(s) == (200, b"") and body_of(s3, str(n)) == data
 
 
 main()

@@ -48,6 +48,11 @@ def an_object_is_a_file_on_the_mount_and_the_reverse():
                 os.pwrite(f.fileno(), b"edit", offset)
             tags.add(s3.head_object(Bucket="data", Key="a/b/large")["ETag"])
         assert len(tags) == 3 and body_of(s3, "a/b/large") == b"eedit" + LARGE[5:]
+        s3.put_object(Bucket="data", Key="rewritten", Body=LARGE)
+        c.skua("policy", "set", "/data", "scheme=2+1")
+        c.skua("policy", "apply", "--full-speed", "/data")
+        assert c.skua("versions", "/data/rewritten").stdout != b""
+        assert s3.head_object(Bucket="data", Key="rewritten")["ETag"] == md5_tag(LARGE)
         os.chmod(f"{point}/data/a/b/small", 0o600)
         s3.put_object(Bucket="data", Key="a/b/small", Body=b"new")
         assert c.skua("ls", "-l", "/data/a/b/small").stdout.startswith(b"-rw-------")
@@ -94,6 +99,8 @@ def reads(s3):
     for wrong in ({"ContentMD5": base64.b64encode(bytes(16)).decode()}, {"ChecksumCRC64NVME": "AAAAAAAAAAA="}):
         assert error_of(s3.put_object, **f, Body=LARGE[1:], **wrong) == "BadDigest"
     assert error_of(s3.put_object, **f, IfNoneMatch="*") == "PreconditionFailed"
+    assert error_of(s3.put_object, **f, IfMatch="0") == "PreconditionFailed"
+    assert error_of(s3.put_object, Bucket="data", Key="none/f", IfMatch="0") == "NoSuchKey"
     assert body_of(s3, "f", Range="bytes=1000000-3999999", IfMatch=md5_tag(LARGE)) == LARGE[1_000_000:4_000_000]
     assert body_of(s3, "f", Range="bytes=-5") == LARGE[-5:]
     assert error_of(s3.get_object, **f, Range=f"bytes={len(LARGE)}-") == "InvalidRange"
@@ -145,8 +152,8 @@ def deletions(s3):
 
 def what_is_missing(s3):
     f = {"Bucket": "data", "Key": "f"}
-    for call, arguments in ((s3.create_multipart_upload, f), (s3.put_object_acl, {**f, "ACL": "private"}), (s3.get_object_acl, f),
-                            (s3.put_object, {**f, "IfMatch": "0"}), (s3.put_object, {**f, "ACL": "public-read"}),
+    for call, arguments in ((s3.put_object_acl, {**f, "ACL": "private"}), (s3.get_object_acl, f),
+                            (s3.put_object, {**f, "IfNoneMatch": "0"}), (s3.put_object, {**f, "ACL": "public-read"}),
                             (s3.put_object, {**f, "ServerSideEncryption": "AES256"}), (s3.delete_bucket_policy, {"Bucket": "data"}),
                             (s3.put_bucket_versioning, {"Bucket": "data", "VersioningConfiguration": {"Status": "Enabled"}})):
         assert error_of(call, **arguments) == "NotImplemented", call
@@ -246,7 +253,12 @@ def two_gateways_serve_writers_that_race_while_one_gateway_and_a_leader_die():
                 outcomes = list(pool.map(lambda n, size=size: error_of(
                     clients[n].put_object, Bucket="data", Key=f"lock/{size}", Body=bytes([n]) * size, IfNoneMatch="*"), range(6)))
                 assert sorted(map(str, outcomes)) == ["None"] + ["PreconditionFailed"] * 5
-                assert body_of(clients[0], f"lock/{size}") == bytes([outcomes.index(None)]) * size
+                won = bytes([outcomes.index(None)]) * size
+                assert body_of(clients[0], f"lock/{size}") == won
+                outcomes = list(pool.map(lambda n, size=size, won=won: error_of(
+                    clients[n].put_object, Bucket="data", Key=f"lock/{size}", Body=bytes([n + 6]) * size, IfMatch=md5_tag(won)), range(6)))
+                assert sorted(map(str, outcomes)) == ["None"] + ["PreconditionFailed"] * 5
+                assert body_of(clients[0], f"lock/{size}") == bytes([outcomes.index(None) + 6]) * size
 
             # Each deletion may remove the directories into which the others write.
             rounds, stop = [0] * 4, threading.Event()

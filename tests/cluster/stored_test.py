@@ -5,6 +5,7 @@ import os, re, sys, time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import main, promise, wait_for
 from keyed import client_of, keys_of, refusal
+from s3_gateway import Gateway, body_of, client, keys_in, variables_in
 from stored.manifest import manifest
 from stored.opened import STORED, open_stored
 
@@ -23,6 +24,18 @@ def has_its_keys(c):
     assert "is revoked" in refusal(revoked, "ls", "/")
 
 
+def has_its_uploads(c):
+    with Gateway(c) as gateway:
+        s3 = client(gateway.url, variables_in(c.skua("admin", "key", "show", "stored-s3", "--s3").stdout))
+        assert keys_in(s3, "objects") == ["a/b/whole", "marker/"]
+        assert s3.head_object(Bucket="objects", Key="a/b/whole")["ETag"].endswith('-1"')
+        [upload] = s3.list_multipart_uploads(Bucket="objects")["Uploads"]
+        named = {"Bucket": "objects", "Key": "c/open", "UploadId": upload["UploadId"]}
+        parts = [{"PartNumber": 7, "ETag": s3.list_parts(**named)["Parts"][1]["ETag"]}]
+        s3.complete_multipart_upload(**named, MultipartUpload={"Parts": parts})
+        assert body_of(s3, "c/open", "objects") == b"part 7" * 20_000
+
+
 def opens_completely(name, more=lambda c: None):
     with open_stored(name) as c:
         there, stored = manifest(c.mount()), read(f"{STORED}/{name}/manifest.txt")
@@ -31,7 +44,7 @@ def opens_completely(name, more=lambda c: None):
         wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
         c.cluster("down")
         with open(f"{c.dir}/shard-0/FORMAT", encoding="utf-8") as f:
-            assert "format = 9" in f.read()
+            assert "format = 10" in f.read()
         c.up()
         assert manifest(c.mount()) == stored, "of the newest format"
         if time.time() < RETAINED_UNTIL:
@@ -87,6 +100,11 @@ def a_cluster_of_format_8_opens_completely():
 @promise
 def a_cluster_of_format_9_opens_completely():
     opens_completely("format-9", has_its_keys)
+
+
+@promise
+def a_cluster_of_format_10_opens_completely():
+    opens_completely("format-10", has_its_uploads)
 
 
 if __name__ == "__main__":

@@ -122,7 +122,9 @@ def servers_start_at_boot_and_again_after_a_crash():
     for service in ("skua-shard", "skua-blocks"):
         machine.sh(f"kill -9 $(systemctl show -P MainPID {service})")
         wait_for(lambda: reads(machine), 30, f"{service}, started again,")
+    machine.sh("skua setup --s3")
     restart(machine)
+    wait_for(lambda: machine.sh("systemctl is-active skua-s3 || true").strip() == "active", 30, "the gateway, after a boot,")
     machine.sh("systemctl stop skua.target")
     running = "systemctl list-units --state=active --plain --no-legend 'skua-*'"
     assert machine.sh(running) == "", machine.sh(running)

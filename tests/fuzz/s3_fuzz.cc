@@ -3,9 +3,11 @@
 #include <algorithm>
 #include "s3/protocol/chunks.h"
 #include "s3/protocol/conditions.h"
-#include "s3/protocol/description.h"
+#include "s3/protocol/cors.h"
+#include "s3/protocol/form.h"
 #include "s3/protocol/names.h"
 #include "s3/protocol/parser.h"
+#include "s3/protocol/parts.h"
 #include "s3/protocol/text.h"
 
 using namespace skua;
@@ -31,6 +33,12 @@ const std::string kEnds[] = {"", " HTTP/1.1\r\n\r\n", "\r\nx-amz-content-sha256:
 void asText(const std::string& text) {
     CHECK(percentDecoded(percentEncoded(text, Slash::kKeep)) == text && fromBase64(base64Of(text)) == text);
     if (const auto document = parseXml("<a>" + text + "</a>", "a")) (void)tagsOf(*document);
+    if (const auto document = parseXml("<a><Part><PartNumber>1</PartNumber><ETag>" + text + "</Part></a>", "a"))
+        if (const auto parts = partsIn(*document))
+            (void)sealOfParts(*parts, {parts->size(), {0, Seal::parse(text)}}, std::nullopt);
+    (void)CorsRules::stored("AllowedMethod=GET&AllowedOrigin=" + text).permit(text, "GET", text);
+    (void)checkPolicy({{"policy", base64Of(R"({"expiration": "2100-01-01T00:00:00Z", "conditions": [)" + text + "]}")}}, "b",
+                      kNow);
     if (isUtf8(text) && !text.contains('\0')) CHECK(parseXml(Xml("a").text(text).response().body, "a")->text == text);
     const Response response{200, Description::stored(text, text).headers};
     CHECK(static_cast<std::size_t>(std::ranges::count(response.head(), '\n')) == response.headers.size() + 2);
@@ -77,12 +85,23 @@ void asRequest(std::string_view rest, std::size_t piece) {
     if (decoder) (void)decoder->finish();
 }
 
+void asForm(const std::string& text, std::size_t piece) {
+    (void)FormDecoder::of("multipart/form-data" + text);
+    const std::string body = "--b\r\nContent-Disposition: form-data; name=" + text + "\r\n\r\n\r\n--b--";
+    FormDecoder form = *FormDecoder::of("multipart/form-data; boundary=b");
+    for (std::size_t at = 0; at < body.size(); at += piece)
+        if (!form.take(std::string_view(body).substr(at, piece))) return;
+    CHECK(!form.takeFile().contains("\r\n--b"));
+    (void)Signature::ofForm(form.fields());
+}
+
 } // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
     if (size < 2) return 0;
     const std::string text(reinterpret_cast<const char*>(data) + 2, size - 2);
     if (data[1] == 0) asText(text);
+    else if (data[0] % 8 == 7) asForm(text, data[1]);
     else asRequest(kBeginnings[data[0] % std::size(kBeginnings)] + text + kEnds[data[0] / 86], data[1]);
     return 0;
 }

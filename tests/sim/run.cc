@@ -8,6 +8,7 @@
 #include "tests/sim/lockers.h"
 #include "tests/sim/stranding.h"
 #include "tests/sim/tenants.h"
+#include "tests/sim/uploaders.h"
 #include "tests/sim/verify.h"
 
 namespace skua::sim {
@@ -40,6 +41,7 @@ public:
         if (tenants_) tenants_->end();
         if (editors_) editors_->end();
         if (intruder_) intruder_->end();
+        if (uploaders_) uploaders_->end();
         for (auto& m : cluster_.machines) m->crash();
         for (auto& s : cluster_.services) s->crash();
         // Their tasks end by their limits.
@@ -108,8 +110,8 @@ private:
 
     void story() {
         // A member that was away is sent much at once. Lockers and editors, in the even seeds, log more than workers.
-        if (options_.rush || options_.seed % 2 == 0) cluster_.segment_bytes = 4u << 20;
-        if (!options_.rush && !options_.calm && cluster_.releases.oneIn(3)) cluster_.beginMixed();
+        if (options_.rush || options_.uploads || options_.seed % 2 == 0) cluster_.segment_bytes = 4u << 20;
+        if (!options_.rush && !options_.calm && !options_.uploads && cluster_.releases.oneIn(3)) cluster_.beginMixed();
         cluster_.start(world_.random.oneIn(3) ? chaos_ : Faults{});
         makeArenas();
         world_.tell("faults lose={} repeat={} delay={} slow={} crashes={} drift={}", chaos_.lose, chaos_.repeat, chaos_.delay,
@@ -158,6 +160,7 @@ private:
             tenants_->begin();
         }
         if (options_.seed % 4 == 0 && !options_.rush) editors_ = std::make_unique<Editors>(cluster_);
+        if (options_.uploads) uploaders_ = std::make_unique<Uploaders>(cluster_);
         if (!otherVolume_.none()) intruder_ = std::make_unique<Intruder>(cluster_, otherVolume_, arenas_);
         if (options_.seed % 8 == 7 && chaos_.crashes && cluster_.replicas == 3 && !options_.rush) {
             strander_ = std::make_shared<ClientLife>(cluster_, ++cluster_.nodes, net::CallerLimits(), 0);
@@ -192,7 +195,7 @@ private:
         world_.runUntil(world_.now() + kMinute);
         agree();
         verifyInvariants(cluster_);
-        if (world_.seed() % 8 == 0) verifyNothingLeft(cluster_);
+        if (world_.seed() % 8 == 0 && !options_.uploads) verifyNothingLeft(cluster_); // Uploads stay for a week.
     }
 
     // Timed: the load, and the check of each answer. Not the cluster's start before, nor the hours and checks after it.
@@ -398,6 +401,7 @@ private:
         if (tenants_) tenants_->end();
         if (editors_) editors_->end();
         if (intruder_) intruder_->end();
+        if (uploaders_) uploaders_->end();
         cluster_.network.heal();
         for (auto& m : cluster_.machines) m->kv.unspoil();
         cluster_.upgradeAll();
@@ -429,6 +433,7 @@ private:
     std::unique_ptr<Tenants> tenants_;
     std::unique_ptr<Editors> editors_;
     std::unique_ptr<Intruder> intruder_;
+    std::unique_ptr<Uploaders> uploaders_;
     InodeId otherVolume_; // the intruder's
 };
 

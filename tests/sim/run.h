@@ -11,6 +11,7 @@ struct RunOptions {
     bool trace = false;
     bool calm = false;    // no faults
     bool rush = false;    // 8 users who hardly rest, for 10 s: how fast is the simulator?
+    bool uploads = false; // uploaders.h
     u32 operations = 120; // of each worker, while things go wrong
     Bugs bugs;
 };

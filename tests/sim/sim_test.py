@@ -19,6 +19,7 @@ CHOSEN = (72, 95, 135, 141, 148, 228)
 SHARING = ("a file is folded", "an editor compares its file", "a client grants a lock under its lock lease",
            "a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
            "a watched directory has changed", "an existing directory is leased")
+UPLOADING = ("a finished upload is edited, folded and compared", "a directory is listed by its index")
 CHUNK = 10          # seeds of a process: a failure hides at most these from the test
 failed = False
 
@@ -80,6 +81,8 @@ started = time.monotonic()
 _, calm_hours, _ = batch("nothing fails", 1, CALM, ["--calm"])
 counts, hours, all_good = batch("anything fails", FIRST, RUNS, [], [seed for seed in CHOSEN if not FIRST <= seed < FIRST + RUNS])
 seconds = time.monotonic() - started
+uploaded, _, _ = batch("anything fails during uploads", 1, 200 if LONG else 6, ["--uploads"])
+report(all(uploaded[what] for what in UPLOADING), "uploads were finished and an index was built", str([uploaded[what] for what in UPLOADING]))
 code, output = chunk(FIRST, 2, ["--repeat"])
 report(code == 0, "a seed tells the same story twice", output[-2000:])
 for what, n in sorted(counts.items()):

@@ -5,8 +5,9 @@
 """
 import fcntl, glob, os, shutil, sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster")]
 from harness import run, wait_for
+from s3_gateway import Gateway, client, s3_key
 from stored.manifest import manifest
 from stored.opened import STORED, open_stored
 
@@ -41,6 +42,15 @@ with open_stored(f"format-{LEVEL - 1}") as c:
         c.skua("mkdir", "--config", f"{c.dir}/kept.conf", "/d")
         for text in (b"replaced", b"confined"):
             c.skua("put", "--config", f"{c.dir}/kept.conf", "/d/f", input=text * 20_000)
+    if LEVEL == 10:
+        with Gateway(c) as gateway:
+            s3 = client(gateway.url, s3_key(c, "stored-s3"))
+            s3.create_bucket(Bucket="objects")
+            s3.put_object(Bucket="objects", Key="marker/")
+            for key in ("c/open", "a/b/whole"):
+                named = {"Bucket": "objects", "Key": key, "UploadId": s3.create_multipart_upload(Bucket="objects", Key=key)["UploadId"]}
+                tags = [s3.upload_part(**named, PartNumber=n, Body=b"part %d" % n * 20_000)["ETag"] for n in (2, 7)]
+            s3.complete_multipart_upload(**named, MultipartUpload={"Parts": [{"PartNumber": 7, "ETag": tags[1]}]})
     c.skua("admin", "backup", f"{c.scratch}/backup")
     os.makedirs(TO, exist_ok=True)
     with open(f"{TO}/manifest.txt", "w", encoding="utf-8") as f:

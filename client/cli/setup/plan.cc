@@ -130,6 +130,17 @@ Result<> setListen(SetupPlan& plan, Service service, const std::string& before, 
     return Ok{};
 }
 
+Result<> addGateway(SetupPlan& plan, const std::string& before) {
+    const bool is_new = !plan.env.has(Service::kS3);
+    TRY_OK(setListen(plan, Service::kS3, before, kSetupS3Port));
+    if (is_new) plan.env.set(Service::kS3, "--monitor", fmt::format("127.0.0.1:{}", kSetupS3Port + kSetupToMonitor));
+    plan.runs.push_back(Service::kS3);
+    if (!plan.env.given(Service::kS3, "--certificate"))
+        plan.notes.push_back(fmt::format(
+            "S3 traffic travels in clear. For HTTPS, add --certificate and --certificate-key to S3_OPTIONS in {}.", kSetupEnv));
+    return Ok{};
+}
+
 // --- disks --------------------------------------------------------------------------------------------------------
 
 Result<> checkDisk(const SetupWish& wish, const DiskFacts& disk, const std::string& cluster) {
@@ -258,8 +269,9 @@ Result<SetupPlan> planSetup(const SetupWish& wish, const MachineFacts& machine) 
 
     TRY_OK(addDisks(wish, machine, plan));
     const bool blocks = plan.env.has(Service::kBlocks);
-    if (!metadata && !blocks) return refused("name the folders of this machine's disks, as /data/disk0");
-    for (std::size_t i = 0; i < kServices.size(); i++) {
+    const bool gateway = wish.s3 || plan.env.has(Service::kS3);
+    if (!metadata && !blocks && !gateway) return refused("name the folders of this machine's disks, as /data/disk0");
+    for (std::size_t i = 0; kServices[i] != Service::kS3; i++) {
         const Service service = kServices[i];
         if (service == Service::kBlocks ? !blocks : !metadata) continue;
         const std::string old = machine.env.get(service, "--listen"), server = serviceName(service) + "-" + name;
@@ -276,6 +288,7 @@ Result<SetupPlan> planSetup(const SetupWish& wish, const MachineFacts& machine) 
         if (old.empty() && monitor <= 65'535) plan.env.set(service, "--monitor", fmt::format("127.0.0.1:{}", monitor));
         plan.runs.push_back(service);
     }
+    if (gateway) TRY_OK(addGateway(plan, before));
     if (metadata && machine.has_used_disks && !machine.has_metadata) {
         plan.env.clear(Service::kRegistry, "--format");
         plan.notes.push_back(

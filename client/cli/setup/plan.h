@@ -20,7 +20,7 @@ namespace skua::cli {
 inline constexpr const char* kSetupConfig = "/etc/skua/skua.conf";
 inline constexpr const char* kSetupEnv = "/etc/skua/server.env";
 inline constexpr const char* kSetupData = "/var/lib/skua";
-inline constexpr u64 kSetupPort = 4711, kSetupShards = 16;
+inline constexpr u64 kSetupPort = 4711, kSetupShards = 16, kSetupS3Port = 9000;
 inline constexpr u64 kSetupToMonitor = 5000; // from a server's port to that of its metrics (core/net/monitor.h)
 
 struct SetupWish {
@@ -29,6 +29,7 @@ struct SetupWish {
     u64 machines = 0, shards = 0, port = 0; // 0: not given
     std::string capacity;                   // of each new disk, as 500G; empty: all
     bool yes = false;                       // folders on the root file system, too
+    bool s3 = false;                        // run a gateway, too
     bool clear = false;                     // a new cluster is not secure
 };
 

@@ -13,7 +13,7 @@ namespace {
 constexpr const char* kNewEnv =
     "# The options of this machine's servers. `skua setup` writes this file, and keeps what you add to a line.\n"
     "REGISTRY_OPTIONS=\nCDC_OPTIONS=\nSHARD_OPTIONS=\nBLOCKS_OPTIONS=\n";
-constexpr std::array kVariables = {"REGISTRY_OPTIONS", "CDC_OPTIONS", "SHARD_OPTIONS", "BLOCKS_OPTIONS"};
+constexpr std::array kVariables = {"REGISTRY_OPTIONS", "CDC_OPTIONS", "SHARD_OPTIONS", "BLOCKS_OPTIONS", "S3_OPTIONS"};
 constexpr std::string_view kNameLetters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_";
 constexpr std::size_t kLongestQuote = 30; // of the file, in a message
 
@@ -94,7 +94,7 @@ std::string entryObjection(std::string_view text, const EnvEntry& entry, const s
 } // namespace
 
 std::string serviceName(Service service) {
-    return std::array{"registry", "cdc", "shard", "blocks"}[static_cast<std::size_t>(service)];
+    return std::array{"registry", "cdc", "shard", "blocks", "s3"}[static_cast<std::size_t>(service)];
 }
 std::string programOf(Service service) { return "skua-" + serviceName(service); }
 

@@ -15,8 +15,8 @@
 
 namespace skua::cli {
 
-enum class Service { kRegistry, kCdc, kShard, kBlocks };
-inline constexpr std::array kServices = {Service::kRegistry, Service::kCdc, Service::kShard, Service::kBlocks};
+enum class Service { kRegistry, kCdc, kShard, kBlocks, kS3 };
+inline constexpr std::array kServices = {Service::kRegistry, Service::kCdc, Service::kShard, Service::kBlocks, Service::kS3};
 std::string serviceName(Service service); // "registry": also the beginning of the server's name
 std::string programOf(Service service);   // "skua-registry": also the name of its unit
 

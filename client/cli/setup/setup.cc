@@ -189,7 +189,7 @@ Result<> prepare(const SetupPlan& plan, std::string cluster, bool secure) {
     TRY_OK(giveToServers(kClusterKey));
     TRY_OK(durable::makeFolders(kSetupData, durable::kSharedFolder));
     for (const Service service : plan.runs) {
-        if (service == Service::kBlocks) continue;
+        if (service == Service::kBlocks || service == Service::kS3) continue;
         const std::string folder = plan.env.get(service, "--dir");
         TRY_OK(durable::makeFolders(folder));
         TRY_OK(giveToServers(folder));
@@ -206,6 +206,7 @@ Result<> prepare(const SetupPlan& plan, std::string cluster, bool secure) {
 
 Result<> checkNames(const SetupPlan& plan) {
     const std::string name = plan.env.get(plan.runs.front(), "--name");
+    if (name.empty()) return Ok{}; // A gateway has none.
     TRY(const net::Keys keys, net::Keys::load(kClusterKey));
     auto ring = Ring::makeOrExit({.entries = 64});
     admin::Connections servers(*ring, net::Credentials::server(keys, "skua setup"));
@@ -218,7 +219,8 @@ void sayPlan(const SetupPlan& plan) {
     for (const NewDisk& disk : plan.format) print(fmt::format("new disk: {}\n", disk.path));
     for (const Service service : plan.runs)
         print(fmt::format("{}: {} at {}\n", std::ranges::count(plan.changed, service) ? "start" : "as before",
-                          plan.env.get(service, "--name"), plan.env.get(service, "--listen")));
+                          service == Service::kS3 ? "S3 gateway" : plan.env.get(service, "--name"),
+                          plan.env.get(service, "--listen")));
     for (const std::string& note : plan.notes) print(note + "\n");
 }
 
@@ -304,6 +306,7 @@ void addSetup(Commands& all) {
     f.option("--capacity", o->wish.capacity, "How much of each new disk to use, as 500G (default: all)");
     f.flag("--clear", o->wish.clear,
            "New cluster: do not encrypt, and accept unnamed keys; `skua admin secure` changes that later");
+    f.flag("--s3", o->wish.s3, "Also run an S3 gateway on this machine, on port 9000");
     f.flag("--yes", o->wish.yes, "Also take folders on the root file system");
     f.flag("--dry-run", o->dry_run, "Say what would be done, and change nothing");
     f.flag("--foreground", o->foreground, "Run the servers as children of this command, as in a container, until it is ended");

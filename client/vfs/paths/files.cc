@@ -168,16 +168,12 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
     shard::CommitFile commit;
     commit.dir = dir;
     commit.name = std::move(name);
-    commit.commit_mode = options.replace ? shard::CommitMode::kReplace : shard::CommitMode::kCreate;
-    commit.mode = options.mode & 07777;
-    commit.uid = options.owner.uid;
-    commit.gid = options.owner.gid;
-    commit.atime = options.atime.value_or(Wall{});
-    commit.mtime = options.mtime.value_or(Wall{});
-    for (;;) {
-        CO_TRY(commit.content, co_await writer.finish());
-        if (options.describe) options.describe(commit.content.content, options.xattrs);
-        commit.xattrs = rowsOf(options.xattrs);
+    for (bool written = false;;) {
+        if (!std::exchange(written, true)) { CO_TRY(commit.content, co_await writer.finish()); }
+        if (options.prepare) CO_TRY_OK(co_await options.prepare(commit.content.content, options));
+        setOptions(commit, options);
+        commit.atime = options.atime.value_or(Wall{});
+        commit.mtime = options.mtime.value_or(Wall{});
         commit.reservation = writer.reservation();
         commit.inode = writer.id().inode(InodeType::kFile);
         auto reply = co_await client_.metadata.commitFile(commit);
@@ -189,7 +185,9 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
             auto there = co_await client_.metadata.lookup(dir, commit.name);
             if (there && there->inode == commit.inode) co_return there->attributes;
         }
+        if (reply.code() == Code::Conflict && options.prepare) continue;
         if (reply.code() != Code::Expired) co_return reply.error();
+        written = false;
         CO_TRY(const bool again, co_await writer.renew());
         if (!again) co_return reply.error();
     }

@@ -27,9 +27,23 @@ struct PutOptions {
     // In place of mode, owner and xattrs: what the shell's `>` does for this user. A new file inherits from its directory, and
     // one that replaces another keeps that one's owner, mode and extended attributes.
     std::optional<Creator> creator;
-    // Called when all bytes are written, to change the extended attributes. It is called again if the content gets another id.
-    std::function<void(ContentId, Xattrs&)> describe{};
+    // Conflict unless the name refers to this. It needs Feature::kObjects.
+    std::optional<shard::Expected> expected{};
+    // Called when all bytes are written, to set the other options or to refuse. It is called again after a Conflict, and if the
+    // content gets another id.
+    std::function<Task<Result<>>(ContentId, PutOptions&)> prepare{};
 };
+// Sets what all requests have that give a new file its name.
+template <class Request>
+void setOptions(Request& request, const PutOptions& options) {
+    request.commit_mode = options.replace ? shard::CommitMode::kReplace : shard::CommitMode::kCreate;
+    request.expected = options.expected;
+    request.mode = options.mode & 07777;
+    request.uid = options.owner.uid;
+    request.gid = options.owner.gid;
+    request.xattrs = rowsOf(options.xattrs);
+}
+
 struct Listed {
     std::string name;
     InodeId inode;

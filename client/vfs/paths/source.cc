@@ -35,6 +35,7 @@ Task<Result<Source::Some>> ReaderSource::next() {
 }
 
 Task<Result<>> appendAll(FileWriter& writer, Source& source) {
+    source.begin(writer);
     for (;;) {
         const Source::Direct direct = source.direct();
         if (direct.bytes == 0) break;

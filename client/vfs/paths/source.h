@@ -10,6 +10,8 @@ namespace skua::client {
 class Source {
 public:
     virtual ~Source() = default;
+    // Called first. While next() runs, the source may use the writer, but not append to it.
+    virtual void begin(FileWriter& /*writer*/) {}
     // Bytes that stay valid until the next call; empty: the end. `hole` > 0 instead: so many zeros.
     struct Some {
         std::span<const u8> bytes;

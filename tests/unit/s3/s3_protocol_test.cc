@@ -3,6 +3,7 @@
 #include "s3/protocol/chunks.h"
 #include "s3/protocol/conditions.h"
 #include "s3/protocol/description.h"
+#include "s3/protocol/form.h"
 #include "s3/protocol/parser.h"
 #include "s3/protocol/text.h"
 
@@ -184,6 +185,35 @@ TEST(S3Description, AnEtagHoldsOnlyForItsOwnBytes) {
     EXPECT_TRUE(Seal::stored(value, ClusterId{4}, file).etag.ends_with("-1\""));
     file.generation = Generation{2};
     EXPECT_TRUE(Seal::stored(value, ClusterId{3}, file).etag.ends_with("-1\""));
+}
+
+TEST(S3Parts, TheCrcsOfPartsJoinToThatOfTheWhole) {
+    const std::string first(70'001, 'a'), second = "second";
+    for (const Algorithm crc : {Algorithm::kCrc32, Algorithm::kCrc32c, Algorithm::kCrc64Nvme}) {
+        EXPECT_EQ(joinedCrc(crc, digestOf(crc, second), digestOf(crc, first), first.size()), digestOf(crc, second + first));
+        EXPECT_EQ(joinedCrc(crc, "", digestOf(crc, second), second.size()), digestOf(crc, second));
+    }
+}
+
+TEST(S3Form, TheFileIsTheSameHoweverTheBodyIsCut) {
+    const std::string file = "\r\n--boun\r\n-\r\n\r\n";
+    const std::string body =
+        "--bound\r\nContent-Disposition: form-data; name=Key\r\n\r\nup/${filename}\r\n"
+        "--bound\r\ncontent-disposition: form-data; filename=\"C:\\a;name=b\"; name=\"file\"\r\nContent-Type: a/b\r\n\r\n" +
+        file + "\r\n--bound--\r\n";
+    for (std::size_t piece = 1; piece <= body.size(); piece++) {
+        FormDecoder form = *FormDecoder::of("multipart/form-data; boundary=bound");
+        std::string got;
+        for (std::size_t at = 0; at < body.size(); at += piece) {
+            ASSERT_TRUE(form.take(body.substr(at, piece)));
+            got += form.takeFile();
+        }
+        ASSERT_TRUE(form.hasWholeFile());
+        ASSERT_EQ(got, file);
+        ASSERT_EQ(form.fields(), (Pairs{{"key", "up/a;name=b"}}));
+    }
+    FormDecoder endless = *FormDecoder::of("multipart/form-data; boundary=bound");
+    EXPECT_TRUE(endless.take(std::string(2 * kMostFormBytes, 'x')).is(Why::MaxPostPreDataLengthExceededError));
 }
 
 } // namespace

@@ -87,6 +87,20 @@ TEST_F(SetupTest, WhatCannotBeDoneIsRefusedBeforeAnythingIsWritten) {
     EXPECT_EQ(refusal(), "--machines takes 1 to 100000");
 }
 
+TEST_F(SetupTest, AMachineMayRunOnlyAGatewayAndKeepsItWithoutTheFlag) {
+    joined("10.0.0.9");
+    machine.disks.clear();
+    wish.address = "10.0.0.9";
+    wish.s3 = true;
+    const SetupPlan first = planned();
+    EXPECT_EQ(first.changed, std::vector{Service::kS3});
+    EXPECT_EQ(first.env.get(Service::kS3, "--listen"), "10.0.0.9:9000");
+    machine.env = ServerEnv::parse(first.env.text());
+    wish = {};
+    EXPECT_EQ(planned().runs, std::vector{Service::kS3});
+    EXPECT_TRUE(planned().changed.empty());
+}
+
 TEST_F(SetupTest, TheSameAgainChangesNothing) {
     joined("10.0.0.1");
     wish.metadata = {"10.0.0.1", "10.0.0.2", "10.0.0.3"};
