@@ -6,7 +6,9 @@ namespace {
 
 constexpr int kMostConflicts = 20;
 
-Fault takenByDirectory() { return {Why::KeyConflict, "A directory has the name of this key. Delete the keys below it first."}; }
+Fault takenByDirectory() {
+    return {Why::KeyConflict, "A directory has the name of this key. Delete the keys and abort the uploads below it first."};
+}
 
 } // namespace
 

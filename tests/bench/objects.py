@@ -16,6 +16,7 @@ import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from growth import create
 from harness import Cluster, run, wait_for
 from large_files import OWN_PROC
 from s3_gateway import Gateway, client, s3_key
@@ -125,18 +126,16 @@ def bench_small(record: Record, c: Cluster, s3: Any, duration_s: int) -> None:
 
 
 def bench_listing(record: Record, c: Cluster, s3: Any, many: int) -> None:
-    point = c.mount("-o", "durable=fsync")
     for name, count in (("few", 1000), ("many", many)):
-        os.mkdir(f"{point}/data/{name}")
-        for n in range(count):
-            os.close(os.open(f"{point}/data/{name}/{n:07}", os.O_CREAT | os.O_WRONLY))
-    c.unmount()
+        c.skua("mv", create(c, count, 1), f"/data/{name}")
 
-    def page_s(name: str, after: int) -> float:
-        url = url_of(s3, "list_objects_v2", Prefix=f"{name}/", StartAfter=f"{name}/{after:07}")
-        return float(run("curl", "-sf", "--retry", "9", "--noproxy", "*", "-o", "/dev/null", "-w", "%{time_total}", url, timeout=600).stdout)
-    first_s = seconds(lambda: page_s("many", 0))
-    pairs = [(page_s("many", many // 21 * n), page_s("few", 0)) for n in range(20)]
+    def page_s(name: str, after: str) -> float:
+        url = url_of(s3, "list_objects_v2", Prefix=f"{name}/", StartAfter=f"{name}/{after}")
+        done = run("curl", "-sf", "--retry", "9", "--noproxy", "*", "-w", "%{stderr}%{time_total}", url, timeout=600)
+        assert done.stdout.count(b"<Key>") == 1000
+        return float(done.stderr)
+    first_s = seconds(lambda: page_s("many", ""))
+    pairs = [(page_s("many", f"n{n}"), page_s("few", "")) for n in range(10, 30)]
     large, small = (statistics.median(column) for column in zip(*pairs, strict=True))
     bounded(record, f"S3: a page of 1,000 keys among {many:,} / among 1,000", large / small, "x", "<= 2",
             f"{1000 * large:.1f} and {1000 * small:.1f} ms; the first page waited {first_s:.1f} s for the index")
@@ -165,7 +164,7 @@ def bench_limits(record: Record, c: Cluster, key: dict[str, str], quick: bool) -
 
 def bench(record: Record, quick: bool) -> None:
     with Cluster(disks=8, shards=2) as c, Gateway(c) as gateway:
-        key = s3_key(c, "bench")
+        key = s3_key(c, "bench", "--clear")     # as the baseline's key, it uses no TLS inside the cluster
         s3 = client(gateway.url, key, signature_version="s3v4")
         s3.create_bucket(Bucket="data")
         if shutil.which("wrk"):

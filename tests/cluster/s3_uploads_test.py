@@ -214,6 +214,10 @@ def a_web_page_uploads_with_a_form_as_far_as_its_policy_and_the_bucket_allow():
         images = s3.generate_presigned_post("data", "image", None, [["starts-with", "$Content-Type", "image/"]])["fields"]
         assert [post(gateway, {**images, "Content-Type": kind}, b"x").status for kind in ("image/png", "image/png,text/html")] == [204, 403]
         assert post(gateway, s3.generate_presigned_post("data", "late", ExpiresIn=-1)["fields"], b"x").status == 403
+        signer = client(gateway.url, key, signature_version="s3v4")     # It signs as the SDK for JavaScript does.
+        signer.meta.events.register("before-sign.s3", lambda request, **_: setattr(request, "url", request.url + "?x-amz-checksum-crc32=AAAAAA%3D%3D"))
+        url = signer.generate_presigned_url("put_object", {"Bucket": "data", "Key": "script"})
+        assert ask(gateway, "PUT", url.removeprefix(gateway.url), {}, b"x").status == 200
         s3.delete_bucket_cors(Bucket="data")
         assert ask(gateway, "OPTIONS", "/data/f", preflight).status == 403
 

@@ -67,7 +67,7 @@ Task<Result<>> Uploaders::uploadOne(ClientLife& life, std::string name) {
     const client::Xattrs none;
     CO_TRY(const client::UploadName begun, co_await uploads.begin(dir_, bucket, name, root, none));
     CO_TRY(upload_, co_await uploads.get(begun, 0, 0));
-    for (u32 n = 0; n < kPartsEach && !life.dead; n++) co_await addPart(life);
+    for (u32 n = 0; n < kPartsEach && !life.dead; n++) { co_await addPart(life); }
     if (random_.oneIn(6)) co_return co_await uploads.abort(begun);
     CO_TRY(client::UploadInfo seen, co_await uploads.get(begun, 0, kPartsEach));
     std::erase_if(seen.parts, [&](const client::Part&) { return random_.oneIn(5); });
