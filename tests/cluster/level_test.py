@@ -32,7 +32,7 @@ def the_level_rises_by_word_when_every_server_is_there():
     with open_stored("format-2") as c:
         c.skua("put", "/before", input=b"before" * 100_000)
         now = upgrade(c)
-        assert (now["level"], now["newest"], now["held"], now["waits"]) == (2, 9, False, []), now
+        assert (now["level"], now["newest"], now["held"], now["waits"]) == (2, 10, False, []), now
         assert len(now["servers"]) == 15 and all(s["release"] and s["format"] == 2 for s in now["servers"]), now
         assert now["next"] == "skua admin upgrade --finish" and set(formats(c).values()) == {2}, now
         assert c.status()["level"] == 2 and "level" not in c.status_text(), "it rises by itself"
@@ -80,10 +80,10 @@ def a_folder_of_a_later_release_is_refused_and_stays_as_it_is():
             path = os.path.join(c.dir, folder)
             text = open(f"{path}/FORMAT").read()
             with open(f"{path}/FORMAT", "w") as f:
-                f.write(text.replace(f"{key} = 9", f"{key} = 10"))
+                f.write(text.replace(f"{key} = 10", f"{key} = 11"))
             before = files(path)
             refused = c.cluster("start", name, check=False)
-            assert refused.returncode == 1 and b"has format 10, but release" in refused.stderr and b"formats 2 to" in refused.stderr, refused
+            assert refused.returncode == 1 and b"has format 11, but release" in refused.stderr and b"formats 2 to" in refused.stderr, refused
             assert files(path) == before
             with open(f"{path}/FORMAT", "w") as f:
                 f.write(text)

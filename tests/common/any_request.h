@@ -4,6 +4,7 @@
 
 #include "cdc/messages.h"
 #include "core/base/random.h"
+#include "core/base/version.h"
 #include "core/data/generation.h"
 #include "shard/messages.h"
 
@@ -11,7 +12,8 @@ namespace skua::test {
 
 class AnyRequest {
 public:
-    explicit AnyRequest(u64 seed) : random_(seed) {}
+    // It uses only the requests and the fields that `level` has.
+    explicit AnyRequest(u64 seed, u32 level = kLevel) : random_(seed), level_(level) {}
 
     std::vector<InodeId> inodes;
     std::vector<ContentId> contents;
@@ -34,10 +36,22 @@ private:
     T oneOf(const std::vector<T>& known) {
         return known.empty() ? T{} : known[random_.below(known.size())];
     }
+    template <class T>
+    bool has() const {
+        if constexpr (requires { T::kSince; }) return T::kSince <= level_;
+        else return true;
+    }
+    template <class T>
+    std::size_t fieldsOf() const {
+        if constexpr (requires { T::kGrown; })
+            for (std::size_t at = 0; at < std::size(T::kGrown); at += 2)
+                if (T::kGrown[at] > level_) return T::kGrown[at + 1];
+        return ~std::size_t{0};
+    }
     template <class T, std::size_t... I>
     void choose(T& variant, std::index_sequence<I...> /*alternatives*/) {
-        const u64 n = random_.below(sizeof...(I));
-        (void)((n == I && (fill(variant.template emplace<I>()), true)) || ...);
+        u64 n = random_.below((u64{has<std::variant_alternative_t<I, T>>()} + ...));
+        (void)((has<std::variant_alternative_t<I, T>>() && n-- == 0 && (fill(variant.template emplace<I>()), true)) || ...);
     }
     template <class T>
     void fillScalar(T& v) {
@@ -71,11 +85,12 @@ private:
         } else if constexpr (wire::Variant<T>) {
             choose(v, std::make_index_sequence<std::variant_size_v<T>>{});
         } else {
-            v.fields([&](auto&... field) { (fill(field), ...); });
+            v.fields([&, left = fieldsOf<T>()](auto&... field) mutable { (void)((left-- > 0 && (fill(field), true)) && ...); });
         }
     }
 
     Random random_;
+    u32 level_;
 };
 
 } // namespace skua::test

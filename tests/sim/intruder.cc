@@ -4,8 +4,8 @@
 
 namespace skua::sim {
 
-Intruder::Intruder(Cluster& cluster, InodeId volume, const std::vector<std::unique_ptr<Arena>>& arenas)
-    : cluster_(cluster), volume_(volume), arenas_(arenas), any_(cluster.world.seed() ^ 0x696e747275646572) {
+Intruder::Intruder(Cluster& cluster, InodeId volume, const std::vector<std::unique_ptr<Arena>>& arenas, u32 level)
+    : cluster_(cluster), volume_(volume), arenas_(arenas), any_(cluster.world.seed() ^ 0x696e747275646572, level) {
     const u32 node = ++cluster.nodes;
     constexpr u8 kRights = net::kAllRights - static_cast<u8>(net::Right::kQuota);
     cluster.limits[node] = std::make_shared<const net::Limits>(net::Limits{"intruder", volume, kRights, std::nullopt});

@@ -9,7 +9,7 @@ namespace skua::sim {
 
 class Intruder {
 public:
-    Intruder(Cluster& cluster, InodeId volume, const std::vector<std::unique_ptr<Arena>>& arenas);
+    Intruder(Cluster& cluster, InodeId volume, const std::vector<std::unique_ptr<Arena>>& arenas, u32 level);
     ~Intruder() { end(); }
     Intruder(const Intruder&) = delete;
     void end();

@@ -161,7 +161,8 @@ private:
         }
         if (options_.seed % 4 == 0 && !options_.rush) editors_ = std::make_unique<Editors>(cluster_);
         if (options_.uploads) uploaders_ = std::make_unique<Uploaders>(cluster_);
-        if (!otherVolume_.none()) intruder_ = std::make_unique<Intruder>(cluster_, otherVolume_, arenas_);
+        const u32 level = levelFor(options_.uploads ? Feature::kObjects : Feature::kVolumes); // of the intruder's requests
+        if (!otherVolume_.none()) intruder_ = std::make_unique<Intruder>(cluster_, otherVolume_, arenas_, level);
         if (options_.seed % 8 == 7 && chaos_.crashes && cluster_.replicas == 3 && !options_.rush) {
             strander_ = std::make_shared<ClientLife>(cluster_, ++cluster_.nodes, net::CallerLimits(), 0);
             strander_->self = strander_;

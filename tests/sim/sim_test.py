@@ -82,6 +82,7 @@ _, calm_hours, _ = batch("nothing fails", 1, CALM, ["--calm"])
 counts, hours, all_good = batch("anything fails", FIRST, RUNS, [], [seed for seed in CHOSEN if not FIRST <= seed < FIRST + RUNS])
 seconds = time.monotonic() - started
 uploaded, _, _ = batch("anything fails during uploads", 1, 200 if LONG else 3, ["--uploads"])
+counts.update(uploaded)
 report(all(uploaded[what] for what in UPLOADING), "uploads were finished and an index was built", str([uploaded[what] for what in UPLOADING]))
 code, output = chunk(FIRST, 2, ["--repeat"])
 report(code == 0, "a seed tells the same story twice", output[-2000:])

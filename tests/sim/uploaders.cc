@@ -91,6 +91,26 @@ Task<Result<>> Uploaders::uploadOne(ClientLife& life, std::string name) {
     co_return Ok{};
 }
 
+Task<> Uploaders::restore(ClientLife& life, client::Version gone, std::string name, u32& restored) {
+    const auto back = co_await life.client.metadata.undelete(dir_, gone.name, gone.until, gone.inode, dir_, name);
+    if (back && ++restored > 1) world_.fail("a removed directory has come back under two names");
+    co_return Ok{};
+}
+
+// The coordinator's steps change the index, too. Of two that restore the same directory, only one may succeed.
+Task<Result<>> Uploaders::removeAndRestore(ClientLife& life, std::string name) {
+    const client::Owner root;
+    CO_TRY_OK(co_await life.client.metadata.mkdir(dir_, name, 0755, root));
+    CO_TRY_OK(co_await life.client.metadata.rmdir(dir_, name));
+    CO_TRY(const auto past, co_await life.client.metadata.versions(dir_, name));
+    if (past.empty()) co_return Ok{};
+    u32 restored = 0;
+    TaskGroup rivals;
+    for (const char* ending : {"-a", "-b"}) rivals.spawn(restore(life, past.front(), name + ending, restored));
+    co_await rivals.all();
+    co_return Ok{};
+}
+
 Task<> Uploaders::lead(std::shared_ptr<ClientLife> life) {
     Result<> started = Code::Unavailable;
     while (!started && !life->dead) started = co_await life->client.start(10 * kMinute);
@@ -105,6 +125,8 @@ Task<> Uploaders::lead(std::shared_ptr<ClientLife> life) {
         const std::string name = fmt::format("file-{}", n % 3);
         const auto done = co_await uploadOne(*life, name);
         if (done.code() == Code::Invalid && !life->dead) world_.fail("an upload is refused: " + done.error().message());
+        const std::string dir = fmt::format("dir-{}", n);
+        if (n % 2 == 0) (void)co_await removeAndRestore(*life, dir);
         co_await pause(*life);
     }
     upload_.reset();

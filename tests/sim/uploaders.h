@@ -22,6 +22,8 @@ private:
     Task<Result<>> uploadOne(ClientLife& life, std::string name);
     Task<> addPart(ClientLife& life);
     Task<Result<>> compare(ClientLife& life, InodeId file, std::string expected);
+    Task<Result<>> removeAndRestore(ClientLife& life, std::string name);
+    Task<> restore(ClientLife& life, client::Version gone, std::string name, u32& restored);
     Task<> makeNames(ClientLife& life, u32 first);
     Task<> pause(ClientLife& life);
 
