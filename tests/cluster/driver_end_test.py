@@ -21,7 +21,8 @@ def threads(pid):
 
 
 def waits_for_a_page(pid):
-    return any("folio_wait" in read(path) or "wait_on_page" in read(path) for path in glob.glob(f"/proc/{pid}/task/*/wchan"))
+    names = ("folio_wait", "folio_lock", "wait_on_page")      # They depend on the kernel's build.
+    return any(name in read(path) for path in glob.glob(f"/proc/{pid}/task/*/wchan") for name in names)
 
 
 def abort(c, number):
