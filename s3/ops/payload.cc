@@ -6,7 +6,7 @@ namespace skua::s3 {
 
 namespace {
 
-constexpr u64 kLeastPiece = 4096, kMostPiece = 128u << 10, kWorthHelper = 64u << 10;
+constexpr u64 kLeastPiece = 4096, kWorthHelper = 64u << 10;
 
 Fault wrongLength() { return {Why::IncompleteBody, "The body does not have as many bytes as its header says."}; }
 
@@ -83,7 +83,8 @@ Outcome<> Payload::want(Algorithm algorithm) {
 // It fills a piece before it gives it out, because each piece costs a trip to a helper.
 Task<Outcome<Buffer>> Payload::next() {
     if (ended_) co_return Buffer();
-    Buffer piece = Buffer::allocate(std::clamp(most_ - decoded_ + 1, kLeastPiece, kMostPiece));
+    const u64 wanted = std::max(most_ - decoded_ + 1, kLeastPiece);
+    Buffer piece = wanted < Rooms::kPiece ? Buffer::allocate(wanted) : call_.rooms.pieces.take();
     std::size_t filled = 0;
     while (filled < piece.size() && !ended_) {
         const std::span<u8> rest = piece.span().subspan(filled);

@@ -19,7 +19,7 @@ client::ClientOptions optionsFor(std::vector<std::string> registry) {
     options.client = ClientId{std::max<u64>(1, randomFromKernel())};
     options.seed = randomFromKernel();
     options.limits.total_ns = options.space_wait_ns = kRequestWithin;
-    options.span_budget = options.span_budget_more = Room::kMostForOne / 2; // The client keeps their buffers until it ends.
+    options.span_budget = options.span_budget_more = Room::kMostForOne / 2;
     options.read_ahead_budget = 2 * Room::kMostForOne;
     return options;
 }
@@ -69,6 +69,7 @@ Task<Outcome<std::shared_ptr<Account>>> Accounts::open(net::KeyRow key) {
         CO_TRY(net::Credentials credentials, admin::credentialsOf(feed_.keys(), key));
         account = open_[id] = std::make_shared<Account>(ring_, std::move(credentials), optionsFor(feed_.known()->registry));
         account->client.coder = &coder_;
+        account->client.blocks = blocks_;
         if (key.limits.any()) account->client.metadata.setLimits(std::make_shared<const net::Limits>(key.limits));
         account->started = co_await account->client.start(kStartWithin);
         if (!account->started) failed_.push_back(std::move(open_.extract(id).mapped()));

@@ -29,7 +29,8 @@ class Accounts {
 public:
     static constexpr std::size_t kMost = 1000;
 
-    Accounts(Ring& ring, KeyFeed& feed, Offload& coder) : ring_(ring), feed_(feed), coder_(coder) {}
+    Accounts(Ring& ring, KeyFeed& feed, Offload& coder, BufferPool& blocks)
+        : ring_(ring), feed_(feed), coder_(coder), blocks_(blocks) {}
 
     Task<Outcome<Signer>> signIn(const Signature& signature);
     // For what no request has signed. The keys are active, and not squashed if a volume has such a one.
@@ -52,6 +53,7 @@ private:
     Ring& ring_;
     KeyFeed& feed_;
     Offload& coder_;
+    BufferPool& blocks_;
     std::map<std::string, std::shared_ptr<Account>> open_;
     std::vector<std::shared_ptr<Account>> failed_; // to start
     bool interrupted_ = false;

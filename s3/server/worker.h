@@ -37,8 +37,8 @@ private:
     Ring& ring_;
     Gateway& gateway_;
     Offload helpers_; // compute checksums and parity
-    Accounts accounts_{ring_, gateway_.keys, helpers_};
     Rooms rooms_{ring_, gateway_.memory, gateway_.spool_folder};
+    Accounts accounts_{ring_, gateway_.keys, helpers_, rooms_.blocks};
     std::set<Connection*> connections_;
     u64 lastId_;
     Event stopping_;

@@ -164,7 +164,7 @@ def bench_limits(record: Record, c: Cluster, key: dict[str, str], quick: bool) -
 
 def bench(record: Record, quick: bool) -> None:
     with Cluster(disks=8, shards=2) as c, Gateway(c) as gateway:
-        key = s3_key(c, "bench")
+        key = s3_key(c, "bench", "--clear")     # like the key of `skua cp`, and like MinIO
         s3 = client(gateway.url, key, signature_version="s3v4")
         s3.create_bucket(Bucket="data")
         if shutil.which("wrk"):

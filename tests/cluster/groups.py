@@ -15,7 +15,10 @@ def leader(c, kind, number=0):
 
 
 def healthy(c):
-    return wait_for(lambda: c.status()["healthy"], 30, "a healthy cluster")
+    try:
+        return wait_for(lambda: c.status()["healthy"], 30, "a healthy cluster")
+    except AssertionError as e:
+        raise AssertionError(f"{e}; the status says:\n{c.status_text()}") from None
 
 
 def settled(c):
