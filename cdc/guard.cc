@@ -28,8 +28,23 @@ struct Rules {
         TRY_OK(limits.needAllVolumes());
         return limits.need(Right::kPolicy);
     }
+    // A snapshot keeps old bytes as a retention does, and deleting it purges them.
+    Result<> operator()(const CreateSnapshot& op) const { return needIn(op.volume, Right::kPolicy); }
+    Result<> operator()(const DeleteSnapshot& op) const { return needIn(op.volume, Right::kPurge); }
+    Result<> operator()(const SetSchedule& op) const {
+        if (op.limit) TRY_OK(limits.need(Right::kQuota));
+        if (op.series) TRY_OK(limits.need(Right::kPolicy));
+        return needIn(op.volume, op.series ? Right::kPurge : Right::kQuota);
+    }
+    Result<> operator()(const ListSnapshots& op) const { return reach(op.volume); }
     Result<> operator()(const Among<Pending, Check> auto&) const { return limits.needAllVolumes(); }
-    Result<> operator()(const Among<StepDone, WalkDone, SetShards> auto&) const { return net::needsClusterKey(); }
+    Result<> operator()(const Among<StepDone, WalkDone, SetShards, PhaseDone> auto&) const { return net::needsClusterKey(); }
+
+    Result<> reach(InodeId volume) const { return volume == limits.volume ? Ok{} : limits.needAllVolumes(); }
+    Result<> needIn(InodeId volume, Right right) const {
+        TRY_OK(reach(volume));
+        return limits.need(right);
+    }
 };
 
 } // namespace

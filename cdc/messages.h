@@ -3,6 +3,7 @@
 #pragma once
 
 #include <variant>
+#include "cdc/snapshot_messages.h"
 #include "core/base/errors.h"
 #include "core/base/message.h"
 #include "core/data/remover.h"
@@ -154,8 +155,9 @@ struct WalkDone {
     using Reply = Done;
 };
 
-using Request = std::variant<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, StepDone, WalkDone,
-                             SetShards, MakeVolume, RemoveVolume>;
+using Request =
+    std::variant<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, StepDone, WalkDone, SetShards,
+                 MakeVolume, RemoveVolume, CreateSnapshot, DeleteSnapshot, SetSchedule, ListSnapshots, PhaseDone>;
 
 struct CoordinatorConfig {
     ClusterId cluster;

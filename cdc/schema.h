@@ -1,4 +1,4 @@
-// What the coordinator keeps: only the transactions in flight, and what they wait for.
+// What the coordinator keeps: the transactions in flight, and what they wait for. snapshots/jobs.h has the tables j, s and p.
 #pragma once
 
 #include "cdc/messages.h"

@@ -15,18 +15,14 @@ namespace {
 Meta metaOf(const store::Reader& r) { return Metas::get(r, {}).value_or(Meta{}); }
 
 template <class Op>
-constexpr bool kAsks = std::is_same_v<Op, Pending> || std::is_same_v<Op, Check>;
+constexpr bool kAsks = Among<Op, Pending, Check, ListSnapshots>;
 
 std::vector<EntryName> namesOf(const Request& request) {
     return std::visit(
         [](const auto& op) -> std::vector<EntryName> {
             using Op = std::remove_cvref_t<decltype(op)>;
-            if constexpr (requires { Script<Op>::names(op); }) {
-                if constexpr (!kAsks<Op> && !std::is_same_v<Op, StepDone> && !std::is_same_v<Op, WalkDone> &&
-                              !std::is_same_v<Op, SetShards>)
-                    return Script<Op>::names(op);
-            }
-            return {};
+            if constexpr (kBegins<Op>) return Script<Op>::names(op);
+            else return {};
         },
         request);
 }
@@ -111,10 +107,13 @@ raft::StateMachine::Class Coordinator::classify(std::string_view body) const {
     return std::visit([]<class Op>(const Op&) { return kAsks<Op>; }, request) ? Class::kQuery : Class::kCommand;
 }
 
-bool Coordinator::frees(std::string_view body) const { return net::isOneOf<RemoveDir, RemoveVolume>(body); }
+bool Coordinator::frees(std::string_view body) const {
+    return net::isOneOf<RemoveDir, RemoveVolume, DeleteSnapshot, SetSchedule>(body);
+}
 
 bool Coordinator::clientsMayAsk(std::string_view body) const {
-    return net::isOneOf<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, MakeVolume, RemoveVolume>(body);
+    return net::isOneOf<MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, Pending, Check, MakeVolume, RemoveVolume,
+                        CreateSnapshot, DeleteSnapshot, SetSchedule, ListSnapshots>(body);
 }
 
 Result<> Coordinator::admit(const store::Reader&, raft::Time now, const raft::Command& c) {
@@ -123,9 +122,13 @@ Result<> Coordinator::admit(const store::Reader&, raft::Time now, const raft::Co
     TRY_OK(raft::levelAllows(now, wire::levelOf(request)));
     TRY_OK(guard(c.limits, request));
     if (std::holds_alternative<SetShards>(request)) return c.server ? Result<>(Ok{}) : net::needsClusterKey();
-    if (!c.own && !beginsTransaction(request)) return Error(Code::NotPermitted, "only a coordinator's leader says this");
+    const bool of_snapshots = snapshots::isCommand(request) && !std::holds_alternative<PhaseDone>(request);
+    if (!c.own && !beginsTransaction(request) && !of_snapshots)
+        return Error(Code::NotPermitted, "only a coordinator's leader says this");
     if (!c.own && (c.client.value == 0 || c.request.value == 0))
         return Error(Code::Invalid, "a transaction is answered later, to a client's request id");
+    if (!c.own && of_snapshots && !snapshots_.hasRoomFor(request))
+        return Error(Code::Busy, "too many snapshots are being taken or deleted");
     if (!c.own && (flights_.size() >= kMaxRunning || waiting_ >= kMaxRunning))
         return Error(Code::Busy, "too many transactions are in flight");
     return checkRequest(request);
@@ -135,6 +138,12 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
     Request request;
     if (!wire::decode(c.body, request)) {
         out.answer = raft::Answer{Code::Invalid, {}};
+        return;
+    }
+    if (snapshots::isCommand(request)) {
+        snapshots_.rowsChanged();
+        if (auto allowed = guard(c.limits, request); !allowed) out.answer = raft::Answer{allowed.error(), {}};
+        else snapshots::apply(t, now, c, request, out);
         return;
     }
     Meta meta = metaOf(t);
@@ -253,6 +262,8 @@ std::optional<raft::Answer> Coordinator::query(const store::Reader& r, raft::Tim
     if (!wire::decode(c.body, request)) return raft::Answer{Code::Invalid, {}};
     if (auto allowed = guard(c.limits, request); !allowed) return raft::Answer{allowed.error(), {}};
     if (const auto* check = std::get_if<Check>(&request)) return raft::answerOf(checkNow(r, *check));
+    if (const auto* list = std::get_if<ListSnapshots>(&request))
+        return raft::Answer{{}, wire::encode(snapshots::list(r, list->volume))};
     if (!std::holds_alternative<Pending>(request)) return raft::Answer{Code::Invalid, {}};
     Pending::Reply reply;
     reply.watermark = lowestUnfinished(r);
@@ -271,6 +282,7 @@ void Coordinator::started(const store::Reader&, raft::Time, raft::Leader&) { sto
 void Coordinator::stopped() {
     flights_.clear();
     calls_.clear();
+    snapshots_ = {};
     all_ = true;
 }
 
@@ -287,7 +299,7 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
     }
     if (!row->started) return;
     if (auto f = flights_.find(id); f != flights_.end() && f->second.step == row->step) return; // under way
-    if (now.age < row->not_before) {
+    if (now.age < row->not_before || snapshots_.holdsBack(id, *row)) {
         touch(id); // look again at the next tick
         return;
     }
@@ -350,12 +362,14 @@ void Coordinator::lead(const store::Reader& r, raft::Time now, raft::Leader& lea
             return true;
         });
     }
+    snapshots_.lead(r, now, lowest_, leader, lastToken_);
     const std::set<TxnId> now_due = std::move(touched_);
     touched_.clear();
     for (TxnId id : now_due) drive(r, now, id, leader);
 }
 
 void Coordinator::heard(const store::Reader& r, raft::Time, u64 token, const Result<std::string>& reply, raft::Leader& leader) {
+    snapshots_.heard(r, token, reply, leader);
     auto call = calls_.find(token);
     if (call == calls_.end()) return;
     const auto [id, step] = call->second;

@@ -17,6 +17,7 @@
 #include "cdc/messages.h"
 #include "cdc/ops/script.h"
 #include "cdc/schema.h"
+#include "cdc/snapshots/driver.h"
 #include "raft/state_machine.h"
 
 namespace skua::cdc {
@@ -71,6 +72,7 @@ private:
     std::set<TxnId> touched_; // to look at in the next lead(); all rows after a change of leader
     std::map<TxnId, Flight> flights_;
     std::map<u64, Call> calls_; // by token
+    snapshots::Driver snapshots_;
     u64 lastToken_ = 0;
     TxnId lowest_;    // no row is below: scans begin here and not among the tombstones
     u32 waiting_ = 0; // rows that have not started; counted anew with all_

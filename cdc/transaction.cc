@@ -8,9 +8,6 @@ namespace skua::cdc {
 
 namespace {
 
-template <class T>
-inline constexpr bool kBegins = Among<T, MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, MakeVolume, RemoveVolume>;
-
 // Calls f with the request of a row; only kinds that begin transactions are in rows.
 template <class F>
 auto withRequest(const Txn& t, F&& f) {

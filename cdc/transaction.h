@@ -7,6 +7,9 @@
 
 namespace skua::cdc {
 
+template <class T>
+inline constexpr bool kBegins = Among<T, MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, MakeVolume, RemoveVolume>;
+
 // The request in a row; never of another kind than those that begin a transaction.
 Result<Request> requestOf(const Txn& t);
 bool beginsTransaction(const Request& request);

@@ -7,8 +7,6 @@ namespace skua::client {
 
 namespace {
 
-constexpr std::size_t kPooledBlock = 4u << 20;
-
 Task<> reportBadBlock(Metadata& metadata, BlockServiceId service, BlockId block) {
     auto told = co_await metadata.reportBad(service, block);
     static log::OncePerSecond often;

@@ -26,6 +26,8 @@ class Offload;
 
 namespace skua::client {
 
+inline constexpr std::size_t kPooledBlock = 4u << 20;
+
 struct ClientOptions {
     std::vector<std::string> registry; // addresses to begin with
     ClientId client;                   // never 0; drawn anew for every process
@@ -82,7 +84,7 @@ public:
     Services services;
     Metadata metadata;
     ShardKeys blockKeys{metadata};
-    BufferPool blocks; // of 4 MiB: one block being written
+    BufferPool blocks; // of kPooledBlock, for blocks that are being written; before start(), the owner may assign a shared one
     Budget spanBudget, readAheadBudget;
     Claims claims{*this};
     SpaceWait spaceWait{*this, options.space_wait_ns};

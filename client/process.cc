@@ -138,7 +138,8 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
     while (client.client.value == 0) client.client = ClientId{randomFromKernel()};
     client.seed = randomFromKernel();
     if (options.loops == 0) { TRY(options.loops, loopCount(config, usableProcessors())); }
-    TRY(process->ring_, Ring::make(options.ring));
+    if (!options.shared_ring) { TRY(process->ownRing_, Ring::make(options.ring)); }
+    process->ring_ = options.shared_ring ? options.shared_ring : process->ownRing_.get();
     process->loops_ = std::make_unique<Loops>(*process->ring_, Loops::besideMain(options.loops), "data loop",
                                               RingOptions{.entries = kLoopEntries, .sqe128 = options.ring.sqe128});
     options.pool.loops = process->loops_.get();

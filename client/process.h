@@ -25,7 +25,8 @@ struct ProcessOptions {
     std::vector<std::string> registry; // --registry; empty: from the configuration
     std::string administrator;         // not empty: the process shows the cluster's key under this name, and no client's key
     RingOptions ring;
-    unsigned loops = 0; // event loops that move data; 0: from the configuration, or by the machine
+    Ring* shared_ring = nullptr; // of another Process, which outlives this one; then one task can use both clusters
+    unsigned loops = 0;          // event loops that move data; 0: from the configuration, or by the machine
     net::PoolOptions pool;
     ClientOptions client;              // registry, client id and seed are filled in
     u64 start_limit_ns = 30 * kSecond; // for the first map
@@ -59,7 +60,8 @@ private:
     Task<> readAgain();
     Config config_;
     net::Credentials credentials_;
-    std::unique_ptr<Ring> ring_;
+    std::unique_ptr<Ring> ownRing_;
+    Ring* ring_ = nullptr;
     std::unique_ptr<Loops> loops_;
     std::unique_ptr<net::Pool> pool_;
     std::unique_ptr<Offload> coder_;  // one thread for each loop

@@ -25,6 +25,7 @@
 #include "client/mounts/mount_table.h"
 #include "client/mounts/remount.h"
 #include "client/process.h"
+#include "client/tree/snapshots/snapshots.h"
 #include "client/tree/volumes.h"
 #include "client/vfs/commit/leaving.h"
 #include "core/async/signals.h"
@@ -305,6 +306,11 @@ int serveMount(Settings& settings) {
     }
     if (auto there = (*process)->run(client::checkOwnVolume((*process)->client().metadata)); !there)
         return fail(settings, there.error());
+    if (!wanted.snapshot.empty()) {
+        const auto top = (*process)->run(client::directoryInSnapshot((*process)->client().metadata, wanted.snapshot));
+        if (!top) return fail(settings, Error(top.code(), top.error().message()));
+        settings.mount.root = *top;
+    }
     Ring& ring = (*process)->ring();
     Signals signals(ring);
     (void)(*process)->loops().start(); // now, so that they are not pinned; the mount also works with fewer

@@ -12,7 +12,9 @@ static_assert(kPlacesForLocks == vfs::LockWaits::kMostWaiting);
 
 } // namespace
 
-Mount::Mount(client::Client& c, MountOptions o) : clock(c.clock), client(c), options(std::move(o)) {}
+Mount::Mount(client::Client& c, MountOptions o) : clock(c.clock), client(c), options(std::move(o)) {
+    client.metadata.snapshots().cacheUpTo(options.names_mib << 20);
+}
 
 void Mount::startBackground() {
     client.metadata.locks().setLeaseEnds([this](InodeId inode) { return unlocking.leaseEnds(inode); });

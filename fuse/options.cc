@@ -71,8 +71,8 @@ Switches switchesOf(MountOptions& o) {
 }
 
 const std::vector<std::string> kWithValues = {
-    "attr_timeout", "entry_timeout", "negative_timeout", "timeout", "depth",   "dirty_mib", "direct_read_mib",
-    "max_read",     "durable",       "monitor",          "fsname",  "subtype", "loops",     "names_mib"};
+    "attr_timeout", "entry_timeout", "negative_timeout", "timeout", "depth", "dirty_mib", "direct_read_mib", "max_read",
+    "durable",      "monitor",       "fsname",           "subtype", "loops", "names_mib", "snapshot"};
 
 Result<> takeValue(MountOptions& o, const std::string& name, const std::string& value) {
     if (name.ends_with("timeout")) {
@@ -106,6 +106,8 @@ Result<> takeValue(MountOptions& o, const std::string& name, const std::string& 
         return Error(Code::Invalid, "a value is missing; write " + name + "=VALUE");
     } else if (name == "monitor") {
         o.monitor = value;
+    } else if (name == "snapshot") {
+        o.snapshot = value;
     } else if (std::ranges::count(kLabels, name)) {
         o.labels.push_back(name + "=" + value);
     } else {
@@ -141,6 +143,7 @@ Result<> takeOption(MountOptions& o, const client::MountWord& word) {
 std::string optionHelp() {
     return "Options for -o, several with commas:\n"
            "  ro                  nothing can be changed\n"
+           "  snapshot=PATH       mounts only this directory of a snapshot, as /lab/.snapshots/monday; it implies ro\n"
            "  noatime             reading does not change access times (see docs/consistency.md)\n"
            "  remount,ro          makes an existing mount read-only; remount,rw makes it writable again\n"
            "  allow_other         other users may use the mount (they always may if root mounts; otherwise /etc/fuse.conf must "
@@ -185,6 +188,7 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
     for (const client::MountWord& word : client::mountWords(words))
         if (const Result<> taken = takeOption(options, word); !taken) return word.refused(taken.error());
     TRY(options.flags, client::kernelFlags(MS_NOSUID | MS_NODEV, words)); // as libfuse mounts by default
+    if (!options.snapshot.empty()) options.flags |= MS_RDONLY;
     options.read_only = options.flags & MS_RDONLY;
     if (options.flags & (MS_SYNCHRONOUS | MS_DIRSYNC)) options.async_close = false; // the stronger promise holds
     if (options.cached && options.direct_read) return Error(Code::Invalid, "-o cached and -o direct_read_mib exclude each other");

@@ -45,7 +45,7 @@ struct Context {
     Wall decided{};                      // in a batch: when the client decided this operation
     bool hurried = false;                // kShortSafeAge applies
     const net::Limits* limits = nullptr; // of the sender's key
-    u32 bulk = 0;                        // rows that expiring uploads and growing indexes have cost this entry
+    u32 bulk = 0;                        // rows that expiring uploads, growing indexes and deleted snapshots have cost this entry
 
     // The time that inodes get. Past versions and their retention always use the entry's time.
     Wall stamp() const { return decided == Wall{} ? now.wall : decided; }

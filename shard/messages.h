@@ -17,6 +17,7 @@
 #include "shard/object_messages.h"
 #include "shard/read_messages.h"
 #include "shard/repair_messages.h"
+#include "shard/snapshot_messages.h"
 #include "shard/space_messages.h"
 #include "shard/steps.h"
 #include "shard/volume_messages.h"
@@ -627,7 +628,8 @@ using Request =
                  Purge, Delivered, GetQuota, GetClaims, GetWaiting, GetPatched, FoldContent, SwapLocks, ReportQuota, JoinQuota,
                  ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices,
                  CountUncommitted, TakeLease, LeasedNames, FindGarbage, SetShardCount, GetWriteKey, GetVolumes, RankVolumes,
-                 OpenPath, ListKeys, OrderDirectory, BeginUpload, AddPart, FinishUpload, AbortUpload, GetUpload, ListUploads>;
+                 OpenPath, ListKeys, OrderDirectory, BeginUpload, AddPart, FinishUpload, AbortUpload, GetUpload, ListUploads,
+                 ReadSnapshot, GetVolumeOf, GetSnapshots, DiffSnapshots, Freeze, Cut, DropSnapshot>;
 
 // Format's config.
 struct ShardConfig {

@@ -42,7 +42,9 @@ struct ReadDir {
         InodeId parent;
         std::vector<DirEntry> entries;
         bool end = false; // nothing follows
-        FIELDS(parent, entries, end)
+        u64 resume = 0;   // in a snapshot: a page may be empty, and then this cookie goes on
+        FIELDS(parent, entries, end, resume)
+        GROWN(11, 3)
     };
 };
 struct Open {

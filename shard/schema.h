@@ -45,7 +45,7 @@
 //   y                                   Purged                  expiry.cc
 //   a                                   RaisedRow               state.cc, by recoveries
 //
-// Remembered answers of clients and the applied index are the host's.
+// The tables S, G, F, H, V, X and Z are in snapshots/rows.h. Remembered answers of clients and the applied index are the host's.
 #pragma once
 
 #include "core/store/table.h"
@@ -142,21 +142,22 @@ struct Due {
     static Due at(Age a) { return {Scale::kAge, a.value}; }
 };
 enum class ExpiryKind : u8 {
-    kPastEntry = 1,       // id dir, extra until, name        its retention ends
-    kPastContent = 2,     // id inode, extra until            its retention ends
-    kHold = 3,            // id inode or content, extra client
-    kReservation = 4,     // id reservation
-    kStaged = 5,          // id content                       the deadline of staged spans
-    kReplacedSpan = 6,    // id content, extra since (wall)   blocks that an edit or repair replaced
-    kDyingContent = 7,    // id content                       its spans are removed in bounded steps
-    kDyingInode = 8,      // id inode                         its past contents are, too
-    kLateAnswer = 9,      // id shard, extra number           an answer that waits for an outbox row
-    kRetiredService = 10, // id service                       its garbage rows are removed in bounded steps
-    kUsedIds = 11,        // id reservation                   what an ended one had used, likewise
-    kLockSession = 12,    // id client, extra begun           its locks are removed in bounded steps
-    kLeaseSession = 13,   // id token
-    kOrdering = 14,       // id dir, extra hash, name         its index is built in bounded steps, from this entry on
-    kUpload = 15,         // id content                       it has been idle, or finished, for long enough
+    kPastEntry = 1,        // id dir, extra until, name        its retention ends
+    kPastContent = 2,      // id inode, extra until            its retention ends
+    kHold = 3,             // id inode or content, extra client
+    kReservation = 4,      // id reservation
+    kStaged = 5,           // id content                       the deadline of staged spans
+    kReplacedSpan = 6,     // id content, extra since (wall)   blocks that an edit or repair replaced
+    kDyingContent = 7,     // id content                       its spans are removed in bounded steps
+    kDyingInode = 8,       // id inode                         its past contents are, too
+    kLateAnswer = 9,       // id shard, extra number           an answer that waits for an outbox row
+    kRetiredService = 10,  // id service                       its garbage rows are removed in bounded steps
+    kUsedIds = 11,         // id reservation                   what an ended one had used, likewise
+    kLockSession = 12,     // id client, extra begun           its locks are removed in bounded steps
+    kLeaseSession = 13,    // id token
+    kOrdering = 14,        // id dir, extra hash, name         its index is built in bounded steps, from this entry on
+    kUpload = 15,          // id content                       it has been idle, or finished, for long enough
+    kDeletedSnapshot = 16, // id volume, extra snapshot         its saved rows go in bounded steps
 };
 // Keys must be unique: whoever files under a time that may come twice puts what differs into id, extra, name.
 struct ExpiryKey {

@@ -14,6 +14,7 @@
 #include "shard/ops/apply.h"
 #include "shard/repair/candidates.h"
 #include "shard/sharing/leases.h"
+#include "shard/snapshots/saving.h"
 
 namespace skua::shard {
 
@@ -30,8 +31,7 @@ const Error kNotFormatted(Code::Unavailable, "this shard is not formatted yet");
 const Error kUndecodable(Code::Invalid, "the request does not decode");
 
 template <class Op>
-constexpr bool kServersOnly = std::is_same_v<Op, Deliver> || std::is_same_v<Op, Step> || std::is_same_v<Op, ReportQuota> ||
-                              std::is_same_v<Op, SetShardCount>;
+constexpr bool kServersOnly = Among<Op, Deliver, Step, ReportQuota, SetShardCount, Freeze, Cut, DropSnapshot>;
 template <class Op>
 constexpr bool kOwn = Among<Op, Purge, Delivered, FreeSooner, OrderDirectory>;
 template <class Op>
@@ -77,9 +77,11 @@ void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& com
     std::visit(
         [&]<class Op>(const Op& op) {
             if constexpr (Op::kTag >= kFirstLogged) (void)run(ctx, op);
+            else if constexpr (std::is_same_v<Op, ReadSnapshot>) (void)readSnapshot(ctx.reading(), op);
             else if constexpr (!kFromMemory<Op>) (void)read<Op>(ctx.reading(), op);
         },
         request);
+    snapshots::saveNames(ctx);
 }
 
 // Whether a disk that can erase them has blocks to erase.
@@ -168,7 +170,11 @@ bool Shard::background(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
     return is(Fate::kTag, ServiceContents::kTag, FindGarbage::kTag, TakeGarbage::kTag, Check::kTag, CheckTotals::kTag,
               Endangered::kTag, TakeRepairs::kTag, TakeMoves::kTag, OfferBlocks::kTag, AdoptBlocks::kTag, ReplaceBlock::kTag,
-              ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag);
+              ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag, DiffSnapshots::kTag);
+}
+
+bool Shard::anyMemberAnswers(std::string_view body) const {
+    return net::isOneOf<ReadSnapshot>(body) && body.size() > 1 && body[1] != 0; // ReadSnapshot::anywhere
 }
 
 bool Shard::waitsForRows(std::string_view body) const {
@@ -203,8 +209,8 @@ bool Shard::clientsMayAsk(std::string_view body) const {
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
                         Watch, GetQuota, GetClaims, GetWaiting, GetPatched, OpenPast, AskHolders, HolderAnswers, PeekNotices,
-                        CountUncommitted, LeasedNames, GetWriteKey, GetVolumes, OpenPath, ListKeys, GetUpload, ListUploads>(
-               body) ||
+                        CountUncommitted, LeasedNames, GetWriteKey, GetVolumes, OpenPath, ListKeys, GetUpload, ListUploads,
+                        ReadSnapshot, GetVolumeOf, GetSnapshots, DiffSnapshots>(body) ||
            net::isOneOf<ReserveIds, KeepReservation, StageSpans, CommitFile, SetContent, EditContent, SetAttr, SetXattr,
                         RemoveXattr, Symlink, MakeNode, Unlink, RenameHere, LinkHere, MakeDirHere, RemoveDirHere, Undelete,
                         RestoreContent, PurgeNow, Hold, ReportBad, AbandonBlocks, SetLock, KeepLocks, CommitBatch, EndLeases,
@@ -242,6 +248,7 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
     return std::visit(
         [&]<class Op>(const Op& op) -> Result<> {
             TRY_OK(checkSender<Op>(command.server, command.own));
+            if (leading_ && !command.own) TRY_OK(leading_->pauses.admit(reading, request));
             if constexpr (std::is_same_v<Op, ReplaceBlock>)
                 if (const auto span = SpanRows::get(rows, {op.content, op.offset}); span && leading_ && disks_)
                     TRY_OK(leading_->repairs.admit(*span, *disks_, op));
@@ -288,6 +295,8 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
             } else if constexpr (std::is_same_v<Op, HolderAnswers>) {
                 if (leading_) leading_->questions.answered(command.client, op);
                 return raft::Answer{{}, wire::encode(Done{})};
+            } else if constexpr (std::is_same_v<Op, ReadSnapshot>) {
+                return readSnapshot(reading, op);
             } else if constexpr (std::is_same_v<Op, CheckTotals>) {
                 auto reply = read<Op>(reading, op);
                 if (reply && leading_) reply->changes = leading_->changes;
@@ -352,6 +361,7 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
     }
     raft::Answer answer = std::visit([&](const auto& op) { return run(ctx, op); }, request);
     const bool done = answer.error.code == Code::Ok;
+    if (done) snapshots::saveNames(ctx);
     // A step's refusal is remembered by its row (ops/step.cc undid the rest).
     outcome.keep = std::holds_alternative<Step>(request);
     if (!done && !outcome.keep) outcome.late.clear();
@@ -362,6 +372,7 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
     }
     if (leading_ && !rows.failed()) {
         leading_->changes++;
+        if (done) leading_->pauses.applied(request);
         if (done) leading_->watchers.wrote(command.client, rows);
         if (done) leading_->quotas.wrote(rows, c->shard);
         leading_->writers.note(command.client, now.age);

@@ -22,6 +22,7 @@
 #include "shard/sharing/visitors.h"
 #include "shard/sharing/watchers.h"
 #include "shard/sharing/writers.h"
+#include "shard/snapshots/pauses.h"
 #include "shard/space/quotas.h"
 #include "shard/space/reclaim.h"
 
@@ -56,6 +57,7 @@ struct Leading {
     Writers writers;
     Visitors visitors;
     Watchers watchers;
+    snapshots::Pauses pauses;
     bool recalled = false;        // since hasNews() was asked
     std::set<u64> expired_leases; // sessions that are in somebody's way
     std::set<InodeId> unordered;  // directories that somebody wants to list in order
@@ -73,6 +75,7 @@ public:
     bool routine(std::string_view body) const override;
     bool hasNews() override { return leading_ && std::exchange(leading_->recalled, false); }
     bool clientsMayAsk(std::string_view body) const override;
+    bool anyMemberAnswers(std::string_view body) const override;
     bool waitsForRows(std::string_view body) const override;
     Prefetch prefetch(raft::Time, const raft::Command&) const override;
     void summarize(const store::Reader&, raft::GroupSummary&) const override;

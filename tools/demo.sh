@@ -131,6 +131,17 @@ rm -rf "$WORK/back"
 echo "   all $FILES files are back"
 done_phase
 
+say "take a snapshot, overwrite a file, and mirror a volume"
+"$SKUA" volume create /lab
+"$SKUA" volume create /lab-copy
+echo monday | "$SKUA" put /lab/notes
+"$SKUA" snapshot create /lab monday
+echo tuesday | "$SKUA" put /lab/notes
+[ "$("$SKUA" cat /lab/.snapshots/monday/notes)" = monday ]
+"$SKUA" mirror /lab --to skua:/lab-copy --state "$WORK/mirror"
+[ "$("$SKUA" cat /lab-copy/notes)" = tuesday ]
+done_phase
+
 say "figures"
 row() { printf '   %-42s %10s %10s\n' "$@"; }
 row "" "MB/s" "files/s"

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include "client/admin/calls.h"
 #include "client/admin/fsck_join.h"
+#include "client/tree/snapshots/snapshots.h"
 #include "core/wire/print.h"
 
 namespace skua::admin {
@@ -81,6 +82,19 @@ Task<Result<>> askRegistry(Client& client, Fsck& found) {
     co_return Ok{};
 }
 
+Task<Result<>> judgeSnapshots(Client& client, Fsck& found) {
+    CO_TRY(const auto volumes, co_await client::allVolumes(client));
+    for (const client::VolumeRef& volume : volumes) {
+        CO_TRY(const client::SnapshotList list, co_await client::listSnapshots(client, volume));
+        if (list.snapshots.empty()) continue;
+        CO_TRY(const client::SnapshotState state, co_await client::inspectSnapshots(client, volume));
+        for (const client::SnapshotInfo& one : state.list.snapshots)
+            if (state.incomplete.contains(one.id))
+                found.problems.insert("the snapshot " + one.name + " of " + volume.path + " is missing in a shard; delete it");
+    }
+    co_return Ok{};
+}
+
 // Are the totals of a shard what its rows add up to? False: it changed while they were counted.
 Task<Result<bool>> judgeTotals(Client& client, u16 s, bool volumes, Fsck& found) {
     shard::TotalsRow counted;
@@ -156,6 +170,10 @@ Task<Result<Fsck>> fsck(Client& client) {
     for (const auto& [_, words] : suspicious) found.problems.insert(words);
     const std::function<Task<Result<>>(u16)> totals = [&](u16 s) { return judgeTotalsPatiently(client, s, volumes, found); };
     CO_TRY_OK(co_await inEachShard(client, totals));
+    if (levels && levels->ready >= levelFor(Feature::kSnapshots)) {
+        const auto judged = co_await judgeSnapshots(client, found);
+        if (!judged) found.unjudged.insert("whether all shards have all snapshots: " + judged.error().message());
+    }
     found.endangered = co_await findEndangered(client, 0);
     for (const auto& shard : found.endangered.unjudged) found.unjudged.insert("files that miss blocks, on " + shard);
     co_return found;

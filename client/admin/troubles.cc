@@ -1,5 +1,6 @@
 #include "client/admin/troubles.h"
 #include <fmt/format.h>
+#include <filesystem>
 #include "core/base/descriptors.h"
 #include "core/data/slow.h"
 
@@ -75,6 +76,8 @@ Task<> askAll(Asking& asking, std::vector<registry::ServerRow> rows) {
                                           "connections, or a firewall is in the way. Its log says more.",
                                           row.address.text),
                               true});
+    // The disks of a local cluster are folders on one device, and only take turns at being slow.
+    if (isLocalCluster(asking.process.config().file())) co_return Ok{};
     for (const SlowPart& part : slowParts(asking.paces)) asking.all.push_back({part.server, part.text()});
     co_return Ok{};
 }
@@ -122,6 +125,11 @@ Task<std::vector<std::string>> silentRegistries(net::Pool& pool, std::vector<std
     for (std::size_t i = 0; i < registry.size(); i++)
         if (away[i]) silent.push_back(registry[i]);
     co_return silent;
+}
+
+bool isLocalCluster(const std::string& config) {
+    std::error_code ec;
+    return std::filesystem::exists(std::filesystem::absolute(config, ec).parent_path() / "run", ec);
 }
 
 } // namespace skua::admin

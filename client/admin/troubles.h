@@ -19,4 +19,7 @@ std::vector<Trouble> troublesOf(client::Process& process);
 // Returns those of the registry's addresses at which no server answers within a second.
 Task<std::vector<std::string>> silentRegistries(net::Pool& pool, std::vector<std::string> registry);
 
+// Whether `skua cluster up` has written this configuration file.
+bool isLocalCluster(const std::string& config);
+
 } // namespace skua::admin

@@ -39,5 +39,7 @@ void addPurge(Commands& all);
 void addPolicy(Commands& all);
 void addPolicyApply(Commands& all);
 void addVolume(Commands& all);
+void addSnapshot(Commands& all);
+void addMirror(Commands& all);
 
 } // namespace skua::cli

@@ -20,6 +20,7 @@ std::string Commands::groupHelp(const std::string& name) const {
     if (name == "cluster") return "Manages a cluster on this machine";
     if (name == "policy") return "Shows and changes how files are stored";
     if (name == "volume") return "Manages volumes, to which keys can be confined";
+    if (name == "snapshot") return "Manages snapshots, which show a volume as it was at one moment";
     if (name == "admin key") return "Manages the named keys of clients";
     if (name == "admin cluster-key") return "Rotates the cluster's key";
     if (name == "bench") return "Measures speed";

@@ -283,6 +283,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
     DiskWait wait(client_.services);
     u64 pause = kRetryMin;
     Error cause; // of the failed tries, for the message
+    bool asked_again = false;
     for (int wrong = 0;;) {
         while (!layout_.spanAt(offset)) { CO_TRY_OK(co_await spanAt(offset)); }
         const SpanRecord* span = layout_.spanAt(offset);
@@ -337,6 +338,11 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
                                    : client_.clock.now() >= until || tooFewLeft(client_, before, &Services::away);
         // A try that the time limit has cut short says less than the one before it.
         if (cause.code == Code::Ok || client_.clock.now() < until) cause = error;
+        if (passing && hopeless && generation().value != 0 && !std::exchange(asked_again, true)) {
+            // The span may be so old that repairs and drains have moved it off these disks.
+            (void)co_await loadSpans(before.offset, true);
+            if (const SpanRecord* now = layout_.spanAt(offset); now && now->blocks != before.blocks) continue;
+        }
         if (passing && hopeless) co_return tooFew(client_, before, cause);
         if (passing && hard) {
             if (gone && (*gone)()) co_return Error(Code::Unavailable, "nobody waits for these bytes any more");

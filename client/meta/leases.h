@@ -6,6 +6,8 @@
 //
 // A lease comes with a new directory, or is taken during a burst of changes in an existing one (leases_taking.cc).
 //
+// Requests that name an inode of a snapshot go to Snapshots instead.
+//
 // Until start() is called, every request goes straight to the servers. Leases need Watches, which bring the recalls.
 #pragma once
 
@@ -14,6 +16,7 @@
 #include "client/meta/lease_session.h"
 #include "client/meta/lease_wishes.h"
 #include "client/meta/reservations.h"
+#include "client/meta/snapshots.h"
 
 namespace skua::client {
 
@@ -22,8 +25,8 @@ enum class Commit : u8 { kNow, kLater };
 
 class Leases {
 public:
-    Leases(Clock& clock, net::GroupCaller& caller, Watches& watches, Reservations& reservations)
-        : clock_(clock), caller_(caller), watches_(watches), reservations_(reservations) {}
+    Leases(Clock& clock, net::GroupCaller& caller, Watches& watches, Reservations& reservations, Snapshots& snapshots)
+        : clock_(clock), caller_(caller), watches_(watches), reservations_(reservations), snapshots_(snapshots) {}
     // With Commit::kLater, no change in a leased directory waits for its commit.
     // `may_take` says whether the cluster has Feature::kTakenLeases.
     void start(Commit commit, LeaseSession::Lost lost, std::function<bool()> may_take);
@@ -101,6 +104,7 @@ private:
     net::GroupCaller& caller_;
     Watches& watches_;
     Reservations& reservations_;
+    Snapshots& snapshots_;
     net::LimitsPtr limits_;
     bool leasing_ = false;
     Commit commit_ = Commit::kNow;
@@ -152,6 +156,14 @@ bool Leases::outdatesReply(const LeaseSession& session, u64 committed, const Rep
 
 template <class R>
 Task<Result<typename R::Reply>> Leases::query(GroupId group, R request) {
+    if (const u64 alias = aliasIn(request); alias != 0) {
+        if constexpr (std::is_constructible_v<shard::SnapshotRead, R>) {
+            const shard::SnapshotRead read = request;
+            CO_TRY(const std::string bytes, co_await snapshots_.answer(alias, read));
+            if (typename R::Reply reply{}; wire::decode(bytes, reply)) co_return reply;
+        }
+        co_return Error(Code::NotSupported, "a snapshot has only the files and directories of its moment");
+    }
     const ShardId shard = shardOfGroup(group);
     const Watches::Asking asking(watches_, shard);
     if (watches_.beginning(shard)) co_await watches_.begun(shard);
@@ -178,6 +190,7 @@ Task<Result<typename R::Reply>> Leases::query(GroupId group, R request) {
 
 template <class R>
 Task<Result<typename R::Reply>> Leases::mutate(GroupId group, R request, [[maybe_unused]] Commit commit) {
+    if (aliasIn(request) != 0) co_return inSnapshot();
     const ShardId shard = shardOfGroup(group);
     if (limits_) { CO_TRY_OK(shard::squash(*limits_, request)); }
     std::optional<Watches::Asking> asking;

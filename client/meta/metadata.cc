@@ -15,7 +15,7 @@ Metadata::Metadata(Clock& clock, net::Transport& transport, Cluster& cluster, Cl
       caller_(clock, transport, cluster, client, random, limits),
       reservations_(clock, caller_),
       watches_(clock, caller_, [this](InodeId dir) { leases_.recalled(dir); }),
-      leases_(clock, caller_, watches_, reservations_),
+      leases_(clock, caller_, watches_, reservations_, snapshots_),
       locks_(clock, caller_),
       spread_(clock, cluster, caller_) {}
 
@@ -31,9 +31,15 @@ void Metadata::setLimits(net::LimitsPtr limits) {
 
 Task<Result<Entry>> Metadata::lookup(InodeId dir, std::string name) {
     CO_TRY_OK(checkName(name));
-    const Watches::Asking asking(watches_, dir.shard()); // until the attributes are there, too
+    std::optional<Watches::Asking> asking; // until the attributes are there, too
+    if (!isAlias(dir)) asking.emplace(watches_, dir.shard());
     shard::Lookup request{dir, name};
-    CO_TRY(auto reply, co_await leases_.query(groupOf(dir.shard()), request));
+    auto found = co_await leases_.query(groupOf(dir.shard()), request);
+    if (found.code() == Code::NotFound && name == kSnapshotsName && !isAlias(dir)) {
+        CO_TRY(const InodeId index, co_await snapshots_.indexOf(dir));
+        found = shard::Lookup::Reply{index, {}, {}};
+    }
+    CO_TRY(auto reply, std::move(found));
     if (!reply.attributes) { CO_TRY(reply.attributes, co_await getAttr(reply.inode)); }
     co_return Entry{reply.inode, reply.edge, *reply.attributes};
 }

@@ -57,6 +57,7 @@ public:
     Reservations& reservations() { return reservations_; }
     Watches& watches() { return watches_; }
     Leases& leases() { return leases_; }
+    Snapshots& snapshots() { return snapshots_; }
     FileLocks& locks() { return locks_; }
     Quotas& quotas() { return quotas_; }
     Features& features() { return features_; }
@@ -70,6 +71,7 @@ public:
     Remover remover(u32 pid, std::string program) const { return {salt_ ^ pid, std::move(program)}; }
 
     // --- reads -----------------------------------------------------------------------------------------
+    // `.snapshots` is the index of a directory's snapshots, unless a real entry has that name (snapshots.h).
     Task<Result<Entry>> lookup(InodeId dir, std::string name); // attributes from wherever they live
     Task<Result<Attributes>> getAttr(InodeId inode);           // NotFound: no such inode (any more)
     Task<Result<std::vector<std::optional<Attributes>>>> getAttrs(std::vector<InodeId> inodes); // shards in parallel
@@ -177,6 +179,7 @@ private:
     net::GroupCaller caller_;
     Reservations reservations_;
     Watches watches_;
+    Snapshots snapshots_{clock_, caller_};
     Leases leases_;
     FileLocks locks_;
     Mend mend_;

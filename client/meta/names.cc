@@ -6,6 +6,7 @@
 namespace skua::client {
 
 Task<Result<>> Metadata::checkNamed(InodeId dir, std::string name, InodeId inode) {
+    if (isAlias(inode)) co_return Ok{};
     shard::Lookup request{dir, name};
     auto there = co_await leases_.query(groupOf(dir.shard()), request);
     if (there ? there->inode != inode : there.code() == Code::NotFound)
@@ -20,6 +21,7 @@ Task<> Metadata::checkInto(InodeId dir, std::string name, InodeId inode, Result<
 }
 
 Task<Result<shard::Open::Reply>> Metadata::openNamed(InodeId dir, std::string name, InodeId inode, Known known) {
+    if (isAlias(inode)) co_return co_await open(inode, known);
     if (dir.shard() == inode.shard()) {
         shard::OpenNamed request{dir, name, inode, known};
         auto reply = co_await leases_.query(groupOf(dir.shard()), request);

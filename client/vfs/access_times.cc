@@ -36,7 +36,7 @@ bool AccessTimes::allowed(bool directory) {
 }
 
 void AccessTimes::read(const NodePtr& node, int flags) {
-    if (flags & O_NOATIME) return;
+    if ((flags & O_NOATIME) || client::isAlias(node->id)) return;
     if (const auto it = waiting_.find(node->id.value); it != waiting_.end()) it->second.certain = true;
     const Wall now = vfs_.now(), before = of(*node);
     if (before.value == 0) return; // nobody has asked for its attributes yet

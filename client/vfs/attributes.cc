@@ -186,6 +186,7 @@ Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
 }
 
 u64 AttributeCache::last(InodeId inode) const {
+    if (client::isAlias(inode)) return client::isFrozen(inode) ? kTrustedInSnapshots : kSecond;
     const bool watched = vfs_.client.metadata.watches().alive(inode.shard());
     return static_cast<u64>((watched ? vfs_.options.watched_attr_timeout : vfs_.options.attr_timeout) * kSecond);
 }
@@ -214,7 +215,7 @@ void AttributeCache::noticed(const shard::Notice& notice) {
 void AttributeCache::missed(ShardId shard) {
     lastNotice_[shard] = vfs_.nodes.tick();
     for (const NodePtr& node : vfs_.nodes.all())
-        if (node->id.shard() == shard) doubt(*node, false);
+        if (node->id.shard() == shard && !client::isAlias(node->id)) doubt(*node, false);
     vfs_.front.namesChanged(shard);
 }
 
@@ -234,6 +235,7 @@ Task<Result<>> dropPrivileges(Vfs& vfs, NodePtr node, Caller caller) {
 Task<Result<>> changeAttributes(Vfs& vfs, Call& call, NodePtr node, AttributeChange change, u64 file) {
     if (change.size && node->directory()) co_return Error(Code::IsDirectory, node->name);
     if (change.size && !node->id.isFile()) co_return Error(Code::Invalid, node->name + " is not a regular file");
+    if (client::isAlias(node->id)) co_return client::inSnapshot();
     Result<> done = Ok{};
     const LockUser user{file, call.pid()};
     if (!change.size) done = co_await checkNamesUnlessOpen(vfs, call, node);

@@ -240,6 +240,7 @@ NodePtr File::end() {
 Task<Result<>> File::open(Call& call, NodePtr node, int flags) {
     // It was removed before its first commit, and nobody has it open. The front end must look the name up again.
     if (node->dropped() && node->uses.handles() == 0) co_return Error(Code::Stale);
+    if (client::isAlias(node->id) && ((flags & O_ACCMODE) != O_RDONLY || (flags & O_TRUNC) != 0)) co_return client::inSnapshot();
     node->uses.open(); // content stays from here on
     vfs_.commits.contentOf(node);
     const auto done = co_await openNow(vfs_, call, node, flags, cacheIsValid_);
@@ -257,6 +258,7 @@ Task<Result<>> File::open(Call& call, NodePtr node, int flags) {
 }
 
 Task<Result<>> File::create(const Call& call, NodePtr dir, std::string name, int flags, u32 mode) {
+    if (client::isAlias(dir->id)) co_return client::inSnapshot();
     const auto is = co_await inherit(vfs_, dir, call.caller(), mode);
     const auto room = co_await vfs_.space.spendInode(dir->id);
     if (name.size() > kMaxName) co_return Error(Code::NameTooLong, name);

@@ -35,8 +35,9 @@ void Listing::begin() {
 // `request.xattrs` stands for all attributes here.
 Task<> Listing::fetch(Vfs& vfs, shard::ReadDir request, std::shared_ptr<Page> into) {
     client::Metadata& metadata = vfs.client.metadata;
-    const client::Watches::Asking asking(metadata.watches(), request.dir.shard());
-    co_await metadata.watches().begun(request.dir.shard()); // The beginning of a watch may outdate all earlier ticks.
+    std::optional<client::Watches::Asking> asking;
+    if (!client::isAlias(request.dir)) asking.emplace(metadata.watches(), request.dir.shard());
+    if (asking) co_await metadata.watches().begun(request.dir.shard()); // The beginning of a watch may outdate all earlier ticks.
     into->tick = vfs.nodes.tick();
     into->at = vfs.clock.now().value;
     if (request.xattrs) into->reply = co_await metadata.readDirFully(request.dir, request.cookie, request.limit);

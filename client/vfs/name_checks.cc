@@ -24,7 +24,7 @@ Task<Result<>> checkAll(Vfs& vfs, NodePtr node, std::vector<Name> names) {
 }
 
 Task<Result<shard::Open::Reply>> openChecked(Vfs& vfs, Call& call, NodePtr node, client::Metadata::Known known) {
-    if (!call.cachesNames()) co_return co_await vfs.client.metadata.open(node->id, known);
+    if (!call.cachesNames() || client::isAlias(node->id)) co_return co_await vfs.client.metadata.open(node->id, known);
     Result<shard::Open::Reply> reply = stale(*node);
     if (auto names = vfs.nodes.usableNames(*node); names && names->empty()) {
         reply = co_await vfs.client.metadata.open(node->id, known);

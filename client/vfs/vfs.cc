@@ -16,7 +16,8 @@ Vfs::Vfs(client::Client& c, Front& f, Options o)
       client(c),
       front(f),
       options(o),
-      nodes(clock, front, static_cast<u64>(options.watched_entry_timeout * kSecond), client.metadata.root()),
+      nodes(clock, front, static_cast<u64>(options.watched_entry_timeout * kSecond),
+            options.root.none() ? client.metadata.root() : options.root),
       memory(options.dirty_mib << 20) {
     client.metadata.locks().setTold([this](const std::vector<InodeId>& inodes) { locksLost(inodes); });
 }

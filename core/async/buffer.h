@@ -50,7 +50,8 @@ class BufferPool {
 public:
     BufferPool(std::size_t size, std::size_t keep);
     ~BufferPool();
-    BufferPool(const BufferPool&) = delete;
+    BufferPool(const BufferPool&) = default; // Copies share their buffers.
+    BufferPool& operator=(const BufferPool&) = default;
     Buffer take();
     std::size_t bufferSize() const;
 

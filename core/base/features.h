@@ -42,6 +42,8 @@ enum class Feature : u32 {
     kVolumes = 9, // A cluster can have volumes and named keys, become secure, and rotate its key.
 
     kObjects = 10, // Shards keep uploads, list names in the order of their bytes, and check the conditions of writes.
+
+    kSnapshots = 11, // Volumes can have snapshots.
 };
 
 constexpr u32 levelFor(Feature feature) { return static_cast<u32>(feature); }

@@ -52,6 +52,7 @@ STRONG_ID(ServerId, u32);               // one metadata or block process's regis
 STRONG_ID(ClientId, u64);               // drawn when a client starts; 0 is "no client" (server to server)
 STRONG_ID(RequestId, u64);              // counts up per client from 1; 0 is "not remembered"
 STRONG_ID(TxnId, u64);                  // counts up in the coordinator's log; 0 is none
+STRONG_ID(SnapshotId, u64);             // counts up together with TxnId; 0 is none
 STRONG_ID(GroupId, u32);                // a replicated group: see below
 STRONG_ID(Term, u64);
 STRONG_ID(Index, u64);      // 1 is a log's first entry

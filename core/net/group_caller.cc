@@ -121,6 +121,27 @@ Task<Result<GroupReply>> GroupCaller::once(GroupId group, GroupRequest request, 
     co_return last;
 }
 
+Task<std::optional<GroupReply>> GroupCaller::askAnyMember(GroupId group, std::string body, u32 level) {
+    constexpr u64 kAvoidedFor = 10 * kSecond;
+    std::erase_if(avoided_, [this](const auto& one) { return one.second <= clock_.now(); });
+    std::vector<Address> members = directory_.membersOf(group);
+    std::erase_if(members, [this](const Address& member) { return avoided_.contains(member.text); });
+    if (members.size() < 2) co_return std::nullopt;
+    std::ranges::sort(members, {}, &Address::text);
+    const Address to = members[(client_.value + turns_[group.value]++) % members.size()];
+    GroupRequest request;
+    request.group = group;
+    request.body.value = std::move(body);
+    Message message;
+    message.kind = Kind::kGroup;
+    message.body = wire::encode(request);
+    message.level = level;
+    const auto answer = co_await transport_.call(to, std::move(message), std::min(limits_.attempt_ns, limits_.member_ns));
+    if (GroupReply reply; answer && wire::decode(answer->body, reply)) co_return reply;
+    if (answer.code() != Code::Busy) avoided_[to.text] = {clock_.now().value + kAvoidedFor};
+    co_return std::nullopt;
+}
+
 namespace {
 // No attempt takes that long: the machine slept meanwhile. Nobody could have answered, so that time does not count.
 constexpr u64 kAsleep = 3 * kMinute;

@@ -93,6 +93,10 @@ public:
     // `level`: what the request needs (core/wire/level.h).
     Task<Result<std::string>> run(GroupId group, std::string body, bool remembered, bool waits = false, u32 level = kOldestLevel);
 
+    // For a read that any member may answer. The members take turns; one that does not answer is left out for ten seconds.
+    // It is tried once. None: the caller should ask the leader.
+    Task<std::optional<GroupReply>> askAnyMember(GroupId group, std::string body, u32 level);
+
     // Told when a request has waited for a group for five seconds, and when none does any more. Busy is no such wait.
     void setWaiting(std::function<void(GroupId, bool)> told) { waitingTold_ = std::move(told); }
 
@@ -134,6 +138,8 @@ private:
     std::map<u32, Address> hung_;   // by group: who did not, last: is asked after the others
     std::map<u32, u32> waits_;      // by group: requests that have waited for long
     std::function<void(GroupId, bool)> waitingTold_;
+    std::map<u32, u64> turns_;                 // by group
+    std::map<std::string, Monotonic> avoided_; // by address: until when
 };
 
 } // namespace skua::net

@@ -103,7 +103,8 @@ public:
     void put(std::string_view key, std::string_view value);
     void erase(std::string_view key);
     void clear() { writes_.clear(); }
-    Batch& writes() { return writes_; } // by whole keys
+    const Reader& base() const { return base_; } // the rows without these writes
+    Batch& writes() { return writes_; }          // by whole keys
     const Batch& writes() const { return writes_; }
 
 private:

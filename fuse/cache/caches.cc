@@ -39,6 +39,7 @@ double Caches::attributeTimeout(Node& node) {
 }
 
 double Caches::nameTimeout(const Node& node) const {
+    if (client::isFrozen(node.dir)) return static_cast<double>(vfs::kTrustedInSnapshots) / kSecond;
     const MountOptions& options = mount_.options;
     // Nodes remembers only a few names of a file with many links.
     const bool one_name = node.directory() || node.attributes.nlink == 1;
@@ -219,7 +220,7 @@ void Caches::missed(ShardId shard) {
     const u64 now = mount_.clock.now().value;
     for (const NodePtr& node : mount_.nodes.all()) {
         for (const Node::Used& used : node->usedNames())
-            if (used.name.dir.shard() == shard && now < used.until) expire(used.name);
+            if (used.name.dir.shard() == shard && !client::isAlias(used.name.dir) && now < used.until) expire(used.name);
     }
 }
 

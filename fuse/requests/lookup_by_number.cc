@@ -8,7 +8,7 @@ namespace skua::fuse {
 namespace {
 
 Task<Result<Attributes>> find(Mount& mount, NodePtr node, bool parent) {
-    if (!node->id.wellFormed()) co_return Error(Code::Stale, "no inode has this number");
+    if (!node->id.wellFormed() && !client::isAlias(node->id)) co_return Error(Code::Stale, "no inode has this number");
     auto found = co_await mount.client.metadata.getAttr(node->id);
     if (found && parent && node->id != mount.nodes.root()) {
         if (found->parent.none()) co_return Error(Code::Stale, "only a directory knows its parent");

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <list>
-#include "core/async/buffer.h"
+#include "client/client.h"
 #include "core/async/sync.h"
 #include "s3/protocol/fault.h"
 
@@ -50,14 +50,13 @@ private:
 // An upload first gathers a span in the spool, and needs more memory only while it writes that span's blocks.
 struct Rooms {
     static constexpr u64 kMostForUploads = 512u << 20, kPiece = 128u << 10;
-    static constexpr u64 kBlock = 4u << 20; // as in Client::blocks
 
     Rooms(Clock& clock, u64 bytes, std::string folder)
         : reading(clock, bytes - ofUploads(bytes), 20 * kSecond),
           writing(clock, ofUploads(bytes) / 8 * 5, 45 * kSecond),
           spool(clock, ofUploads(bytes) / 8 * 3, 0),
           pieces(kPiece, ofUploads(bytes) / 4 / kPiece),
-          blocks(kBlock, ofUploads(bytes) / 2 / kBlock),
+          blocks(client::kPooledBlock, ofUploads(bytes) / 2 / client::kPooledBlock),
           spool_folder(std::move(folder)) {}
     static u64 ofUploads(u64 bytes) { return std::min(bytes / 2, kMostForUploads); }
 

@@ -37,7 +37,8 @@ public:
     Result<> operator()(const Among<Lookup, ReadDir, GetParent, Versions, ListPast, GetPolicy, ListKeys> auto& op) {
         return own(op.dir);
     }
-    Result<> operator()(const Among<Open, ReadLink, GetXattr, ListXattr, PastContents, OpenPast, AskHolders, OpenPath> auto& op) {
+    Result<> operator()(
+        const Among<Open, ReadLink, GetXattr, ListXattr, PastContents, OpenPast, AskHolders, OpenPath, GetVolumeOf> auto& op) {
         return own(op.inode);
     }
     Result<> operator()(const OpenNamed& op) {
@@ -78,6 +79,9 @@ public:
     Result<> operator()(const Among<Usage, GetWaiting, Watch, PeekNotices, HolderAnswers, KeepLocks> auto&) { return Ok{}; }
     // An upload is found only by keys with the same top directory as the one that began it.
     Result<> operator()(const Among<GetUpload, ListUploads> auto&) { return Ok{}; }
+    Result<> operator()(const Among<ReadSnapshot, GetSnapshots, DiffSnapshots> auto& op) {
+        return op.volume == limits_.volume ? Ok{} : limits_.needAllVolumes();
+    }
     // Clients send an empty one to learn the shard's level.
     Result<> operator()(const CountUncommitted& op) { return op.blocks.empty() ? Ok{} : limits_.needAllVolumes(); }
     Result<> operator()(const Among<Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetVolumes> auto&) {
@@ -168,9 +172,10 @@ public:
     }
 
     // Shard::clientsMayAsk has refused these already.
-    Result<> operator()(const Among<Fate, ServiceContents, FindGarbage, TakeGarbage, TakeRepairs, TakeMoves, OfferBlocks,
-                                    AdoptBlocks, ReplaceBlock, DoneGarbage, RetireService, Deliver, Step, Purge, Delivered,
-                                    ReportQuota, FreeSooner, SetShardCount, RankVolumes, OrderDirectory> auto&) {
+    Result<> operator()(
+        const Among<Fate, ServiceContents, FindGarbage, TakeGarbage, TakeRepairs, TakeMoves, OfferBlocks, AdoptBlocks,
+                    ReplaceBlock, DoneGarbage, RetireService, Deliver, Step, Purge, Delivered, ReportQuota, FreeSooner,
+                    SetShardCount, RankVolumes, OrderDirectory, Freeze, Cut, DropSnapshot> auto&) {
         return net::needsClusterKey();
     }
 

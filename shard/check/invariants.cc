@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 #include "core/wire/print.h"
+#include "shard/check/snapshot_rows.h"
 
 namespace skua::shard::invariants {
 namespace {
@@ -36,6 +37,8 @@ void checkNames(const store::Reader& rows, Problems& out) {
     Uploads::scan(rows, OnlyKey{}, [&](const ContentKey& key, const UploadRow& row) {
         return row.state == UploadState::kFinished || name(key.content);
     });
+    KeptContents::scan(rows, OnlyKey{},
+                       [&](const ContentKey& key, const KeptContentRow& row) { return !row.ended || name(key.content); });
     Expiries::scan(rows, OnlyKey{},
                    [&](const ExpiryKey& key, const Expiry&) { return key.kind != ExpiryKind::kDyingContent || name({key.id}); });
     SmallContents::scan(rows, OnlyKey{}, [&](const ContentKey& key, const SmallRow&) {
@@ -86,6 +89,7 @@ Problems checkShard(const store::Reader& rows) {
     } while (!cursor.empty());
     checkTotals(rows, problems);
     checkNames(rows, problems);
+    checkSnapshotCounts(rows, problems);
     if (rows.failed()) problems.push_back("a row does not decode, or could not be read");
     return problems;
 }

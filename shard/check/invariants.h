@@ -4,7 +4,7 @@
 //   within one shard      3 (directories: entries; totals of links where no other shard can have a say)
 //                         4 distinct services per span, each block once; spans cover 0..size
 //                         5 no garbage row names a referenced block        9 totals        10 on-service rows
-//                         11 ordered indexes        12 uploads
+//                         11 ordered indexes        12 uploads        13 snapshots
 //   across shards         1, 2, 3: from facts, one line each, that whoever has those of all shards joins:
 //
 //     inode ID NLINK PINS PARENT CLOSED     every inode; PARENT 0 and CLOSED 0 but for directories

@@ -7,10 +7,12 @@
 #include "core/data/geometry.h"
 #include "shard/check/invariants.h"
 #include "shard/check/object_rows.h"
+#include "shard/check/snapshot_rows.h"
 #include "shard/content/contents.h"
 #include "shard/content/patches.h"
 #include "shard/content/small_contents.h"
 #include "shard/content/span_rows.h"
+#include "shard/snapshots/kept_spans.h"
 #include "shard/space/totals.h"
 
 namespace skua::shard::invariants {
@@ -156,6 +158,7 @@ bool checkContent(const store::Reader& rows, ContentId content, Step& step, Prob
                 found.next = key.offset;
                 return finished = false;
             }
+            if (snapshots::isKept(key.offset)) return checkSpanRow(content, key, s, s.offset, seen, on, out), true;
             const bool begins_part = in_parts && s.offset > found.covered && s.offset % kPartStride == 0;
             checkSpanRow(content, key, s, begins_part ? s.offset : found.covered, seen, on, out);
             if (s.repeats && !isCounted(rows, content, s, seen))
@@ -443,6 +446,13 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
             return part<Uploads>(rows, after, step, [&](const ContentKey& key, const UploadRow& row) {
                 return checkUpload(rows, key, row, step, out);
             });
+        case 'F':
+            return part<KeptContents>(rows, after, step, [&](const ContentKey& key, const KeptContentRow& row) {
+                return !row.ended || !step.same(row.rows) || checkContent(rows, key.content, step, out);
+            });
+        case 'S': return checkRows<SavedRows>(rows, after, step, out);
+        case 'G': return checkRows<ChangedKeys>(rows, after, step, out);
+        case 'H': return checkRows<KeptSpans>(rows, after, step, out);
         case 'E': return checkRows<Ordered>(rows, after, step, out);
         case 'U': return checkRows<ListedUploads>(rows, after, step, out);
         case 'D': return checkRows<DirUploads>(rows, after, step, out);
@@ -470,7 +480,7 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
 
 Result<> checkPart(const store::Reader& rows, std::string& cursor, u32 budget, Problems& problems,
                    std::vector<std::string>& facts, bool volumes) {
-    return inParts("ievptIEUDTogq", cursor, budget, [&](char table, std::string& after, Step& step) {
+    return inParts("ievptIEUDTFSGHogq", cursor, budget, [&](char table, std::string& after, Step& step) {
         return checkTable(rows, table, after, step, problems, facts, volumes);
     });
 }

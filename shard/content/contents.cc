@@ -10,6 +10,7 @@
 #include "shard/content/span_rows.h"
 #include "shard/names/expiry.h"
 #include "shard/names/holds.h"
+#include "shard/snapshots/saving.h"
 #include "shard/space/totals.h"
 
 namespace skua::shard {
@@ -60,6 +61,7 @@ void die(Context& ctx, ContentId content) {
 // The content of an Inode or a PastContentRow.
 template <class Row>
 void dieWith(Context& ctx, const Row& row) {
+    if (snapshots::outlives(ctx, row.content, row.stored)) return;
     if (row.apart) SmallContents::erase(ctx.rows, {row.content});
     if (!row.volume.none()) ContentVolumes::erase(ctx.rows, {row.content});
     die(ctx, row.content);
@@ -247,6 +249,7 @@ Result<> make(Context& ctx, ReservationId id, const NewContent& c, Inode& inode)
 
 void toPast(Context& ctx, InodeId id, const Inode& inode) {
     if (inode.content.none()) return;
+    snapshots::keepContentOf(ctx, id);
     if (inode.size == 0) return dieWith(ctx, inode);
     // The inode does not know its directory (it may have several), so the shard's own policy decides.
     const expiry::Fate fate = expiry::fateOf(ctx, ctx.config.policy);
@@ -274,6 +277,7 @@ Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode) {
 }
 
 void inodeDied(Context& ctx, InodeId id, const Inode& inode) {
+    snapshots::keepContentOf(ctx, id);
     if (!inode.content.none()) dieWith(ctx, inode);
     pastsDie(ctx, id);
 }

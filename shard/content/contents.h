@@ -50,7 +50,7 @@ void toPast(Context&, InodeId, const Inode&);
 Result<> restore(Context&, InodeId, Wall until, Inode& inode);
 // The inode is dead: its current content and its past ones go, in bounded steps.
 void inodeDied(Context&, InodeId, const Inode&);
-// A content that no inode has had goes, likewise.
+// A content that no inode has goes, likewise.
 void abandon(Context&, ContentId);
 // Ends the retention, not the 30 minutes.
 Result<> purgePast(Context&, InodeId, Wall until);

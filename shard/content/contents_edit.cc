@@ -14,6 +14,8 @@
 #include "shard/content/reservations.h"
 #include "shard/content/small_contents.h"
 #include "shard/content/span_rows.h"
+#include "shard/snapshots/kept_spans.h"
+#include "shard/snapshots/saving.h"
 
 namespace skua::shard::contents {
 namespace {
@@ -84,13 +86,15 @@ Result<> useNewBlocks(Context& ctx, const Reshape& change) {
     return reservations::useBlocks(ctx, change.reservation, change.content, ids);
 }
 
-// Each of `gone` was the row that counted its blocks. The first row that still has them takes over; else they are replaced.
+// Each of `gone` was the row that counted its blocks. The first row that still has them takes over, or a snapshot; else they are
+// replaced.
 void handOver(Context& ctx, ContentId content, const std::vector<SpanRecord>& gone, SpanRowsOf& rows) {
     std::vector<BlockRef> replaced;
     u64 bytes = 0;
     for (const SpanRecord& old : gone) {
         std::vector<SpanRecord> left = old.partial() ? rowsOfBlocks(ctx.rows, content, old) : std::vector<SpanRecord>();
         if (left.empty()) {
+            if (snapshots::takeOver(ctx, content, old)) continue;
             addPresent(old, replaced);
             bytes += geometry::storedBytes(old.geometry, old.length);
             continue;
@@ -103,7 +107,7 @@ void handOver(Context& ctx, ContentId content, const std::vector<SpanRecord>& go
 }
 
 // Returns by how many bytes the spans with data have grown, modulo 2^64.
-Result<u64> reshape(Context& ctx, const Reshape& change) {
+Result<u64> reshape(Context& ctx, const Reshape& change, snapshots::ContentSaver& saver) {
     TRY_OK(checkPuts(change));
     std::map<u64, SpanRecord> touched;
     bool bounded = touch(ctx.rows, change.content, {change.new_end, change.old_end}, touched);
@@ -114,8 +118,9 @@ Result<u64> reshape(Context& ctx, const Reshape& change) {
     SpanRowsOf rows(ctx, change.content);
     std::vector<SpanRecord> gone;
     for (auto& [offset, old] : touched) {
-        rows.erase(old);
         const bool has_data = !old.geometry.hole();
+        if (has_data) saver.saveSpan(old);
+        rows.erase(old);
         for (const Range& rest : without({old.offset, std::min(old.end(), change.new_end)}, change.puts)) {
             if (rest.from >= rest.to) continue;
             if (has_data && !change.cuts)
@@ -191,12 +196,7 @@ Result<EditContent::Reply> editByPatches(Context& ctx, const EditContent& op, In
     return EditContent::Reply{{}, patches.pages(), fullest};
 }
 
-} // namespace
-
-Result<EditContent::Reply> edit(Context& ctx, const EditContent& op, Inode& inode) {
-    if (inode.content != op.content || (op.patches.empty() && inode.generation != op.base)) return editedMeanwhile();
-    if (op.size > kMaxFileSize) return Error(Code::TooLarge, "a file has at most 2^60 bytes");
-    if (!op.patches.empty()) return editByPatches(ctx, op, inode);
+Result<EditContent::Reply> editBySpans(Context& ctx, const EditContent& op, Inode& inode, snapshots::ContentSaver& saver) {
     if (op.inline_bytes) {
         if (!op.spans.empty()) return Error(Code::Invalid, "inline bytes and spans at once");
         if (op.inline_bytes->value.size() > kMaxInline)
@@ -207,7 +207,7 @@ Result<EditContent::Reply> edit(Context& ctx, const EditContent& op, Inode& inod
     const u64 old_end = was_small ? 0 : inode.size, new_end = op.inline_bytes ? 0 : op.size;
     PatchesOf patches(ctx, inode);
     const Reshape change{op.content, op.reservation, op.spans, old_end, new_end, op.cuts || patches.any()};
-    TRY(const u64 more, reshape(ctx, change));
+    TRY(const u64 more, reshape(ctx, change, saver));
     inode.generation = nextGeneration(ctx, inode);
     inode.size = op.size;
     for (const SpanWithProofs& s : op.spans) patches.remove(s.span.offset, s.span.end(), inode.generation);
@@ -220,16 +220,29 @@ Result<EditContent::Reply> edit(Context& ctx, const EditContent& op, Inode& inod
     return EditContent::Reply{};
 }
 
+} // namespace
+
+Result<EditContent::Reply> edit(Context& ctx, const EditContent& op, Inode& inode) {
+    if (inode.content != op.content || (op.patches.empty() && inode.generation != op.base)) return editedMeanwhile();
+    if (op.size > kMaxFileSize) return Error(Code::TooLarge, "a file has at most 2^60 bytes");
+    snapshots::ContentSaver saver(ctx, op.inode, inode);
+    auto reply = op.patches.empty() ? editBySpans(ctx, op, inode, saver) : editByPatches(ctx, op, inode);
+    if (reply) saver.finish();
+    return reply;
+}
+
 Result<> fold(Context& ctx, const FoldContent& op, Inode& inode) {
     if (op.spans.empty()) return Error(Code::Invalid, "a fold needs spans");
     if (inode.content != op.content || small::is(inode) || !comesBefore(ctx, op.seen, inode.generation)) return editedMeanwhile();
     PatchesOf patches(ctx, inode);
     if (!patches.onlyPatchedSince(op.seen, op.spans.front().span.offset, op.spans.back().span.end())) return editedMeanwhile();
     const Reshape change{op.content, op.reservation, op.spans, inode.size, inode.size, true};
-    TRY(const u64 more, reshape(ctx, change));
+    snapshots::ContentSaver saver(ctx, op.inode, inode);
+    TRY(const u64 more, reshape(ctx, change, saver));
     for (const SpanWithProofs& s : op.spans) patches.remove(s.span.offset, s.span.end(), op.seen);
     patches.folded(op.seen);
     patches.finish(more);
+    saver.finish();
     return Ok{};
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "shard/content/contents.h"
 #include "shard/names/expiry.h"
+#include "shard/snapshots/kept_spans.h"
 
 namespace skua::shard {
 
@@ -18,7 +19,9 @@ void SpanRowsOf::finish() {
 }
 
 void SpanRowsOf::setBlocks(const SpanRecord& s, const std::vector<BlockRef>& blocks) {
-    for (SpanRecord& row : s.partial() ? rowsOfBlocks(ctx_.rows, content_, s) : std::vector{s}) {
+    std::vector<SpanRecord> all = s.partial() ? rowsOfBlocks(ctx_.rows, content_, s) : std::vector{s};
+    if (auto kept = snapshots::keptSpanOf(ctx_.rows, content_, s)) all.push_back(std::move(*kept));
+    for (SpanRecord& row : all) {
         erase(row);
         row.blocks = blocks;
         put(row);
@@ -38,7 +41,9 @@ std::vector<SpanRecord> rowsOfBlocks(const store::Reader& rows, ContentId conten
 void letWait(Context& ctx, ContentId content, const std::vector<BlockRef>& blocks, u64 bytes) {
     if (blocks.empty()) return;
     constexpr std::size_t kPerRow = 128;
-    const Wall since = ctx.now.wall;
+    Wall since = ctx.now.wall;
+    // Deletions of snapshots may come several times with one wall time.
+    while (ctx.now.has(Feature::kSnapshots) && Replaced::has(ctx.rows, {content, since, 0})) since.value++;
     if (!ctx.now.has(Feature::kEdits)) bytes = 0;
     else
         ReplacedTotal::put(ctx.rows, {},

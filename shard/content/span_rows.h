@@ -1,5 +1,5 @@
 // Span rows of one content, and the on-service rows that count their blocks: changed together or not at all.
-// For this folder only.
+// For this folder, and for what repairs and keeps spans.
 #pragma once
 
 #include <map>
@@ -54,7 +54,7 @@ private:
 
 // The rows that show a part of the blocks of `s`, in order.
 std::vector<SpanRecord> rowsOfBlocks(const store::Reader&, ContentId, const SpanRecord& s);
-// No row has these blocks any more. They stay readable for kSafeAge, then become garbage. Call it once in a log entry.
+// No row has these blocks any more. They stay readable for kSafeAge, then become garbage.
 void letWait(Context&, ContentId, const std::vector<BlockRef>& blocks, u64 bytes);
 
 // The blocks of a span that are somewhere.

@@ -44,6 +44,7 @@ void run(Context& ctx, const ExpiryKey& key, const Expiry& row) {
         case ExpiryKind::kLateAnswer: return expire<ExpiryKind::kLateAnswer>(ctx, key, row);
         case ExpiryKind::kOrdering: return expire<ExpiryKind::kOrdering>(ctx, key, row);
         case ExpiryKind::kUpload: return expire<ExpiryKind::kUpload>(ctx, key, row);
+        case ExpiryKind::kDeletedSnapshot: return expire<ExpiryKind::kDeletedSnapshot>(ctx, key, row);
     }
 }
 

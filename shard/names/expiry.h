@@ -56,6 +56,8 @@ template <>
 void expire<ExpiryKind::kOrdering>(Context&, const ExpiryKey&, const Expiry&);
 template <>
 void expire<ExpiryKind::kUpload>(Context&, const ExpiryKey&, const Expiry&);
+template <>
+void expire<ExpiryKind::kDeletedSnapshot>(Context&, const ExpiryKey&, const Expiry&);
 
 // When what stops being visible now may be purged: retention by `policy`, and never within kSafeAge.
 struct Fate {

@@ -48,8 +48,27 @@ Result<> admit<AddPart>(const Reading&, const AddPart&);
 template <>
 Result<> admit<FinishUpload>(const Reading&, const FinishUpload&);
 
+// The reads that other operations run.
+template <>
+Result<Lookup::Reply> read<Lookup>(const Reading&, const Lookup&);
+template <>
+Result<GetAttr::Reply> read<GetAttr>(const Reading&, const GetAttr&);
+template <>
+Result<ReadDir::Reply> read<ReadDir>(const Reading&, const ReadDir&);
 template <>
 Result<Open::Reply> read<Open>(const Reading&, const Open&);
+template <>
+Result<Spans::Reply> read<Spans>(const Reading&, const Spans&);
+template <>
+Result<ReadLink::Reply> read<ReadLink>(const Reading&, const ReadLink&);
+template <>
+Result<GetXattr::Reply> read<GetXattr>(const Reading&, const GetXattr&);
+template <>
+Result<ListXattr::Reply> read<ListXattr>(const Reading&, const ListXattr&);
+template <>
+Result<GetParent::Reply> read<GetParent>(const Reading&, const GetParent&);
+template <>
+Result<GetPolicy::Reply> read<GetPolicy>(const Reading&, const GetPolicy&);
 
 // The operations that a batch runs (ops/commit_batch.cc).
 template <>
@@ -73,6 +92,8 @@ Result<LinkHere::Reply> apply<LinkHere>(Context&, const LinkHere&);
 
 // Encoded reply of Step's action: Step::Reply is only a name for it.
 Result<std::string> applyStep(Context&, const Step&);
+// Likewise of the read in a snapshot.
+raft::Answer readSnapshot(const Reading&, const ReadSnapshot&);
 // PurgeNow of a past content.
 Result<> purgeContentNow(Context&, InodeId inode, Wall until); // ops/purge_content.cc
 

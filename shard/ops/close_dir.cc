@@ -5,6 +5,7 @@
 #include "shard/names/inodes.h"
 #include "shard/names/policy.h"
 #include "shard/ops/apply.h"
+#include "shard/snapshots/history.h"
 
 namespace skua::shard {
 
@@ -16,6 +17,8 @@ Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
     if (op.volume && row.volume != op.dir) return Error(Code::Invalid, "this directory is not the top of a volume");
     if (!op.volume && row.volume == op.dir) return Error(Code::NotPermitted, "this is a volume; `skua volume remove` removes it");
     if (row.directory->closed) return Done{}; // this transaction's: it holds the only name
+    if (op.volume && snapshots::historyOf(ctx.rows, op.dir).newest != SnapshotId{})
+        return Error(Code::NotEmpty, "this volume has snapshots; `skua snapshot list` shows them");
     if (row.directory->entries != 0) return Code::NotEmpty;
     if (ctx.now.has(Feature::kDirectoryHolds) && holds::heldByAnother(ctx, op.dir))
         return Error(Code::NotEmpty, "a program on a mount is writing a new file in this directory");

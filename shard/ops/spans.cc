@@ -1,10 +1,12 @@
-// Spans: more of a content's spans and patches. Servers may say generation 0, and get the current spans without patches.
+// Spans: more of a content's spans and patches. Servers may say generation 0, and get all spans that have
+// blocks of the content, without patches. Those include the ones that only snapshots keep.
 #include <algorithm>
 #include "core/data/receipt.h"
 #include "shard/content/contents.h"
 #include "shard/content/patches.h"
 #include "shard/content/uploads.h"
 #include "shard/ops/apply.h"
+#include "shard/snapshots/saving.h"
 
 namespace skua::shard {
 
@@ -26,7 +28,8 @@ Result<Spans::Reply> read(const Reading& r, const Spans& op) {
         return Error(Code::Stale, "the content has another generation: open the file again");
     Spans::Reply reply;
     const u32 limit = std::clamp(op.limit, 1u, contents::kMostSpans);
-    reply.more = (upload ? uploads::readSpans : contents::readSpans)(r.rows, op.content, op.from, limit, reply.spans);
+    reply.more = (upload || (any && snapshots::isKeptContent(r.rows, op.content)) ? uploads::readSpans : contents::readSpans)(
+        r.rows, op.content, op.from, limit, reply.spans);
     if (reply.spans.empty() && op.from == 0 && !Edited::has(r.rows, {op.content}))
         return Error(Code::Stale, "this content has no spans, or not any more: open the file again");
     if (!any) reply.patches = readPatches(r.rows, op.content, op.from, op.limit, reply.spans, reply.more);

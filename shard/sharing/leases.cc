@@ -16,7 +16,7 @@ Due fileRemoval(Context& ctx, u64 token, Age until) {
 
 // `ls -l` of the parent asks these, and must not wait for a holder that has died. A holder never decides their answers.
 template <class Op>
-constexpr bool kNeedsNoRecall = std::is_same_v<Op, GetXattr> || std::is_same_v<Op, ListXattr> || std::is_same_v<Op, GetParent>;
+constexpr bool kNeedsNoRecall = Among<Op, GetXattr, ListXattr, GetParent, GetVolumeOf>;
 
 } // namespace
 

@@ -8,6 +8,7 @@
 #include "shard/names/entries.h"
 #include "shard/names/expiry.h"
 #include "shard/repair/candidates.h"
+#include "shard/snapshots/saving.h"
 
 namespace skua::shard {
 
@@ -33,17 +34,22 @@ ExpiryKey firstOn(const store::Reader& rows, Scale scale) {
     return key;
 }
 
+template <class Row>
+bool freesBlocks(const store::Reader& rows, const Row& row) {
+    return !small::is(row) && !snapshots::isKeptContent(rows, row.content);
+}
+
 // Bytes in blocks that the end of this past version would free; 0 if it is not old enough at `when`. None: another shard knows.
 std::optional<u64> freedBy(const store::Reader& rows, const ExpiryKey& key, Age when) {
     if (key.kind == ExpiryKind::kPastContent) {
         const auto row = PastContentRows::get(rows, {InodeId{key.id}, wire::Newest::of(key.extra)});
-        return row && row->not_before <= when && !small::is(*row) ? row->stored : 0;
+        return row && row->not_before <= when && freesBlocks(rows, *row) ? row->stored : 0;
     }
     const auto row = PastEntries::get(rows, entries::pastKeyOf(InodeId{key.id}, key.name, Wall{key.extra}));
     if (!row || row->not_before > when || !row->target.isFile()) return 0;
     const auto file = Inodes::get(rows, {row->target});
     if (!file) return std::nullopt;
-    return file->nlink > 0 || small::is(*file) ? 0 : file->stored;
+    return file->nlink <= 0 && freesBlocks(rows, *file) ? file->stored : 0;
 }
 
 InodeId volumeOf(const store::Reader& rows, const ExpiryKey& past) {

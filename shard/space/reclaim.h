@@ -9,7 +9,8 @@
 // Each shard frees its share of that. It doubles the amount while writers take all of it, and after 90 seconds of full disks it
 // no longer counts on the rest, which a database renews as fast as it is freed.
 // Only the volumes with the most past versions lose them. Their number doubles while full disks get nothing from them.
-// Files that a mount holds open stay. The leader chooses; the log entry names the rows, so replicas need no map.
+// Files that a mount holds open, or that a snapshot keeps, stay. The leader chooses; the log entry names the rows, so replicas
+// need no map.
 #pragma once
 
 #include "shard/context.h"

@@ -135,10 +135,11 @@ def bench_listing(record: Record, c: Cluster, s3: Any, many: int) -> None:
         assert done.stdout.count(b"<Key>") == 1000
         return float(done.stderr)
     first_s = seconds(lambda: page_s("many", ""))
-    pairs = [(page_s("many", f"n{n}"), page_s("few", "")) for n in range(10, 30)]
-    large, small = (statistics.median(column) for column in zip(*pairs, strict=True))
+    times = [(page_s("many", f"n{n}"), page_s("many", f"n{n}"), page_s("few", "")) for n in range(10, 30)]
+    large, again, small = (statistics.median(column) for column in zip(*times, strict=True))
     bounded(record, f"S3: a page of 1,000 keys among {many:,} / among 1,000", large / small, "x", "<= 2",
-            f"{1000 * large:.1f} and {1000 * small:.1f} ms; the first page waited {first_s:.1f} s for the index")
+            f"{1000 * large:.1f} and {1000 * small:.1f} ms; the same page again {1000 * again:.1f} ms; "
+            f"the first page waited {first_s:.1f} s for the index")
 
 
 def bench_limits(record: Record, c: Cluster, key: dict[str, str], quick: bool) -> None:

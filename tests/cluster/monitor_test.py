@@ -5,6 +5,7 @@ import glob, json, os, re, shutil, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import ROOT, Cluster, Skip, can_mount, main, promise, run, slow, wait_for
+from snapshotting import running_mirror
 from watching import ask, free_port, text_with, watched
 
 MONITORING = os.path.join(ROOT, "tools/monitoring")
@@ -24,6 +25,17 @@ def promtool(*args, **how):
             os.rename(f"{place}.{os.getpid()}", place)
     done = subprocess.run([place, *args], capture_output=True, text=True, check=False, **how)
     assert done.returncode == 0, done.stdout + done.stderr
+
+
+def metrics_of_a_mirror(c):
+    c.wait_for_level()
+    for volume in ("/source", "/copy"):
+        c.skua("volume", "create", volume)
+    address = f"127.0.0.1:{free_port()}"
+    with running_mirror(c, "/source", "skua:/copy", "--every", "1h", "--monitor", address):
+        text = text_with(address, "/metrics", 'skua_mirror_rounds_total{volume="/source"} 1\n')
+    promtool("check", "metrics", input=text)
+    return text
 
 
 @promise
@@ -59,6 +71,7 @@ def prometheus_understands_what_servers_tell():
                          f"\nskua_cluster_blocked_spans {2 if mount else 1}\n", "\nskua_cluster_survey_complete 1\n")
         promtool("check", "metrics", input=text)
         told += text
+        told += metrics_of_a_mirror(c)
         names = set(re.findall(r"^(skua_\w+)", told + mount, re.M))
         used = set()
         with open(MONITORING + "/alerts.yml", encoding="utf-8") as rules, open(MONITORING + "/dashboard.json", encoding="utf-8") as board:

@@ -54,7 +54,7 @@ def its_units_are_valid():
     if not shutil.which("systemd-analyze"):
         raise Skip("systemd-analyze is missing")
     units = m.sh("cd /usr/lib/systemd/system; ls *skua*").split()
-    assert len(units) == 8, units
+    assert len(units) == 9, units
     # The base system has none of systemd's own units, so ours are looked at beside this machine's.
     run("mount", "--bind", f"{m.root}/usr/libexec/skua", "/mnt")
     with tempfile.TemporaryDirectory(prefix="skua-test-") as here:

@@ -36,6 +36,15 @@ def has_its_uploads(c):
         assert body_of(s3, "c/open", "objects") == b"part 7" * 20_000
 
 
+def has_its_snapshots(c):
+    first = b"first\n" * 250_000
+    second = (b"second\n" * 50_000)[:300_000] + first[300_000:]
+    c.skua("snapshot", "delete", "/photographed", "second")
+    for path, data in (("first/f", first), ("first/gone", b"small\n"), ("first/large", b"gone\n" * 60_000), ("third/f", b"patch\n" + second[6:])):
+        assert c.skua("cat", f"/photographed/.snapshots/{path}").stdout == data, path
+    assert b"1 TiB" in c.skua("snapshot", "schedule", "/photographed").stdout
+
+
 def opens_completely(name, more=lambda c: None):
     with open_stored(name) as c:
         there, stored = manifest(c.mount()), read(f"{STORED}/{name}/manifest.txt")
@@ -44,7 +53,7 @@ def opens_completely(name, more=lambda c: None):
         wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
         c.cluster("down")
         with open(f"{c.dir}/shard-0/FORMAT", encoding="utf-8") as f:
-            assert "format = 10" in f.read()
+            assert "format = 11" in f.read()
         c.up()
         assert manifest(c.mount()) == stored, "of the newest format"
         if time.time() < RETAINED_UNTIL:
@@ -105,6 +114,11 @@ def a_cluster_of_format_9_opens_completely():
 @promise
 def a_cluster_of_format_10_opens_completely():
     opens_completely("format-10", has_its_uploads)
+
+
+@promise
+def a_cluster_of_format_11_opens_completely():
+    opens_completely("format-11", has_its_snapshots)
 
 
 if __name__ == "__main__":

@@ -74,7 +74,7 @@ public:
     }
     // Runs leaders until nothing more happens (age moves on where they wait for it).
     void settle() {
-        for (int idle = 0; idle < 40;) {
+        for (int idle = 0; idle < 40 && leaders_;) {
             for (auto& [group, n] : nodes_) {
                 LeaderOf leader(*this, group);
                 n.machine->lead(*n.kv, now(), leader);
@@ -102,6 +102,7 @@ public:
     }
     raft::Time now() { return {Wall{wall_++}, Age{age_}, true, kLevel}; }
     void allowRestarts(bool yes) { restarts_ = yes; }
+    void allowLeaders(bool yes) { leaders_ = yes; } // to do anything by themselves
     Random& random() { return random_; }
 
 private:
@@ -169,7 +170,7 @@ private:
     std::vector<Call> calls_;
     std::map<std::pair<u64, u64>, raft::Answer> late_;
     u64 age_ = kHour, wall_ = 1'700'000'000 * kSecond, requests_ = 0;
-    bool restarts_ = false;
+    bool restarts_ = false, leaders_ = true;
 };
 
 } // namespace skua::test

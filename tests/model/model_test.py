@@ -32,6 +32,9 @@ MODELS = {
     "leases": dict(
         holds=[""], longer=[], longer_guards={},
         guards=dict.fromkeys(("TRUST_FROM_ANSWER", "LATE_GRANT", "NO_NUMBERS", "NO_SESSION_CHECK", "END_UNCHECKED", "RETURN_FIRST"), "")),
+    "freeze": dict(
+        holds=[""], longer=[], longer_guards={},
+        guards=dict.fromkeys(("CUT_WITHOUT_PAUSE", "FREEZE_PAUSES_AGAIN", "CUT_AT_ONCE", "NO_DRAIN", "NO_HOLD_BACK", "OUTBOX_IGNORED"), "")),
     "members": dict(
         holds=["", "MEMBERS=15 EMPTIED=0", "STORES=3 TERMS=5 EMPTIED=0", "STORES=3 DELAYED"],
         longer=["DELAYED EMPTIED=0", "MEMBERS=15", "LAST=4 EMPTIED=0"],
@@ -162,6 +165,16 @@ def a_holder_decides_nothing_after_another_client_has_seen_the_directory():
 @promise
 def every_guard_of_the_leases_is_needed():
     check_guards("leases")
+
+
+@promise
+def a_snapshot_shows_one_moment_of_all_shards():
+    check("freeze")
+
+
+@promise
+def every_guard_of_a_snapshot_is_needed():
+    check_guards("freeze")
 
 
 def trace(model, *switches):

@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Measures SkuaFS on slow disks and links (rig.sh), and checks that it survives faults there. It needs root and about six minutes.
 
-    make bench-rig [PARTS="large small slow shared delay tls faults"] [RECORD=1]
+    make bench-rig [PARTS="large small slow shared delay mirror tls faults"] [RECORD=1]
 
 A missed bound is only reported. Wrong bytes, a failed command, and a read that was not cold end the run with an error.
 """
-import argparse, concurrent.futures, contextlib, os, pathlib, re, signal, sys, time
+import argparse, concurrent.futures, contextlib, json, os, pathlib, re, signal, sys, time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 from rig import MIB, READ_LIMIT, WRITE_LIMIT, Rig, parallel, read, verify, write
@@ -157,6 +157,34 @@ def delay(rig):
         rig.do("delay", 0)
 
 
+def mirror(rig):
+    """The rig is the source. The mirror and its target, a local cluster, are behind the client's link."""
+    site, key, small_files = rig.work + "/site-b", rig.work + "/source.conf", 30_000
+    local = lambda *words: rig.skua(*words, "--config", site + "/skua.conf")
+    rig.skua("admin", "key", "add", "mirror", "--rights", "policy,purge", "-o", key)
+    rig.skua("cluster", "up", "--dir", site, "--disks", 6, "--shards", 4)
+    for volume in ("/mirror-large", "/mirror-small"):
+        rig.skua("volume", "create", volume)
+        local("volume", "create", volume)
+    parallel(lambda n: write(f"{rig.mnt}/mirror-large/{n}", 256 * MIB), 4)
+    for n in range(small_files):
+        os.makedirs(f"{rig.work}/small/{n % 100}", exist_ok=True)
+        pathlib.Path(f"{rig.work}/small/{n % 100}/{n}").write_bytes(os.urandom(4096))
+    rig.skua("cp", "-r", rig.work + "/small", "skua:/mirror-small/files")
+    copy = lambda volume: json.loads(rig.skua("mirror", volume, "--config", key, "--to", f"{site}/skua.conf:{volume}", "--state", site + "-state", "--json"))
+    rig.do("link", "c", 400)
+    rig.do("delay", 50_000)
+    try:
+        done = copy("/mirror-large")
+        yield at_least("a mirror's first copy over 400 Mbit/s with 50 ms and TLS: large files / the link", done["bytes"] / done["seconds"] / 50e6, 0.8)
+        done = copy("/mirror-small")
+        yield at_least("the same: files of 4 KiB", done["files"] / done["seconds"], 1000, "/s")
+    finally:
+        rig.do("delay", 0)
+        rig.do("link", "c", 2000)
+        rig.skua("cluster", "down", "--dir", site)
+
+
 def tls(rig):
     """The client demands TLS, and the servers follow."""
     key, rates = pathlib.Path(rig.work, "m1/etc/skua/client.key"), {}
@@ -215,7 +243,7 @@ def record(rows):
 
 
 def main():
-    parts = {part.__name__: part for part in (large, small, slow, shared, delay, tls, faults)}
+    parts = {part.__name__: part for part in (large, small, slow, shared, delay, mirror, tls, faults)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", help=", ".join(parts) + " (default: all)")
     parser.add_argument("--build", default=BUILD, help="folder of the programs")

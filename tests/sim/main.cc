@@ -67,6 +67,7 @@ int main(int argc, char** argv) {
         else if (flag == "--calm") options.calm = true, sim::World::replay_flags += " FLAGS=--calm";
         else if (flag == "--rush") options.rush = true, sim::World::replay_flags += " FLAGS=--rush";
         else if (flag == "--uploads") options.uploads = true, sim::World::replay_flags += " FLAGS=--uploads";
+        else if (flag == "--snapshots") options.snapshots = true, sim::World::replay_flags += " FLAGS=--snapshots";
         else if (flag == "--repeat") repeat = true;
         else if (flag == "--counts") show_counts = true;
         else if (flag == "--bug" && i + 1 < argc && plant(options.bugs, argv[i + 1]))

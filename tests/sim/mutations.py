@@ -16,6 +16,7 @@ GROUP, VOTE, LEAD, HEAD = "raft/consensus/group.cc", "raft/consensus/group_vote.
 BLOCKS, REPAIRS = "shard/content/contents_blocks.cc", "shard/repair/repairs.cc"
 SESSION, BATCH = "client/meta/lease_session.cc", "shard/ops/commit_batch.cc"
 GUARD, INTRUDER = "shard/access/guard.cc", "intruder_test:Seeds/Intruder.*"
+SNAPSHOTS = "snapshots_test:"
 MUTATIONS = [
     ("vote twice in a term", [(VOTE, "(vote_.store == 0 || vote_ == m.from) &&", "")], None),
     ("forget the vote", [(GROUP, "if (vote.term == term_) vote_ = vote.vote;", "")], None),
@@ -58,6 +59,13 @@ MUTATIONS = [
                                                  "shard::CommitBatch batch = nextBatch(); if (early) batch.decisions.resize(1);")], None),
     ("a batch is applied twice", [(BATCH, "if (op.number == session->batches) return Done{}; if (op.number != session->batches + 1)", "if (false)")], None),
     ("a watch misses a change of the leader", [("shard/sharing/watchers.cc", "if (watcher.cursor == 0) makeGap(watcher);", "if (watcher.cursor == 0) watcher.cursor = op.cursor; if (watcher.cursor == 0) makeGap(watcher);")], None),
+    ("a new leader admits Cut", [("shard/snapshots/pauses.cc", "if (!lasts &&", "if (!lasts && false &&")], SNAPSHOTS + "Snapshots.ANewLeader*"),
+    ("a rename is not awaited", [("cdc/snapshots/driver.cc", "drained = !job.concerns(txn);", "(void)txn;")], None),
+    ("a fold saves nothing", [("shard/content/contents_edit.cc", "patches.finish(more); saver.finish(); return Ok{};", "patches.finish(more); return Ok{};")], SNAPSHOTS + "Seeds/*"),
+    ("saving ignores higher numbers", [("shard/snapshots/saving.cc", "!has(history_.newest) && !isPassing();", "!has(history_.newest);")], SNAPSHOTS + "Snapshots.AWriteDuring*"),
+    ("a snapshot's span is not handed over", [("shard/content/contents_edit.cc", "if (snapshots::takeOver(ctx, content, old)) continue;", "")], SNAPSHOTS + "Seeds/*"),
+    ("repair misses a saved span", [("shard/content/span_rows.cc", "if (auto kept = snapshots::keptSpanOf(ctx_.rows, content_, s)) all.push_back(std::move(*kept));", "")], None),
+    ("the mirror skips a hole", [("client/tree/snapshots/file_copies.cc", "edit.holes.push_back({at, {}}); edit.hole_lengths.push_back(length);", "")], "mirror_test:Mirrors.ASmallEdit*"),
     ("Spans with limit 0 is unchecked", [(GUARD, "op.limit == 0 && isReserved(op.content, op.range)", "op.limit == 0 || isReserved(op.content, op.range)")], INTRUDER),
     ("a refused read starts a watch", [("shard/state.cc", "if (auto allowed = guard(reading, request); !allowed) return",
                                         "if (leading_) std::visit([&](const auto& op) { eachInodeOf(op, [&](InodeId id) { leading_->watchers.looked(command.client, id); }); }, request);"
@@ -70,8 +78,9 @@ MUTATIONS = [
 LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
 VOLUMES = {name for name, _, _ in MUTATIONS[-6:]}      # unit tests are made for these, so the simulator is not tried
+WITH_SNAPSHOTS = {name for name, _, _ in MUTATIONS[-13:-6]}     # their unit test is enough; others need `--snapshots`
 EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long",
-         "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES | VOLUMES
+         "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES | VOLUMES | WITH_SNAPSHOTS
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
 # Only what has changed is compiled for each bug.
@@ -102,9 +111,9 @@ def broken(path, text, old, new):
     return re.sub(pattern, lambda _: new, text, count=1)
 
 
-def simulate():
+def simulate(flags):
     """The first seed that fails and why, or nothing: also if the simulator was killed, or did not end, and said nothing of a failure."""
-    code, output = sh(["nice", "build/o/tests/skua-sim", "--seed", str(FROM), "--runs", str(SEEDS)], 20 * SEEDS)
+    code, output = sh(["nice", "build/o/tests/skua-sim", "--seed", str(FROM), "--runs", str(SEEDS), *flags], 20 * SEEDS)
     return failure(code, output)
 
 
@@ -138,9 +147,9 @@ def main():
         for path, text in texts.items():
             open(os.path.join(COPY, path), "w").write(text)
         found = None
-        if name not in VOLUMES:
+        if name not in VOLUMES and not (unit and name in WITH_SNAPSHOTS):
             build("build/o/tests/skua-sim")
-            found = simulate()
+            found = simulate(["--snapshots"] if name in WITH_SNAPSHOTS else [])
         if not found and unit:
             build("build/o/tests/unit/" + unit.split(":")[0])
             code, output = sh(["build/o/tests/unit/" + unit.split(":")[0], "--gtest_filter=" + unit.split(":")[1]], 300)

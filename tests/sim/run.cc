@@ -6,6 +6,7 @@
 #include "tests/sim/editors.h"
 #include "tests/sim/intruder.h"
 #include "tests/sim/lockers.h"
+#include "tests/sim/photographers.h"
 #include "tests/sim/stranding.h"
 #include "tests/sim/tenants.h"
 #include "tests/sim/uploaders.h"
@@ -42,6 +43,7 @@ public:
         if (editors_) editors_->end();
         if (intruder_) intruder_->end();
         if (uploaders_) uploaders_->end();
+        if (photographers_) photographers_->end();
         for (auto& m : cluster_.machines) m->crash();
         for (auto& s : cluster_.services) s->crash();
         // Their tasks end by their limits.
@@ -110,8 +112,9 @@ private:
 
     void story() {
         // A member that was away is sent much at once. Lockers and editors, in the even seeds, log more than workers.
-        if (options_.rush || options_.uploads || options_.seed % 2 == 0) cluster_.segment_bytes = 4u << 20;
-        if (!options_.rush && !options_.calm && !options_.uploads && cluster_.releases.oneIn(3)) cluster_.beginMixed();
+        const bool newest = options_.uploads || options_.snapshots; // They need the newest level.
+        if (options_.rush || newest || options_.seed % 2 == 0) cluster_.segment_bytes = 4u << 20;
+        if (!options_.rush && !options_.calm && !newest && cluster_.releases.oneIn(3)) cluster_.beginMixed();
         cluster_.start(world_.random.oneIn(3) ? chaos_ : Faults{});
         makeArenas();
         world_.tell("faults lose={} repeat={} delay={} slow={} crashes={} drift={}", chaos_.lose, chaos_.repeat, chaos_.delay,
@@ -161,7 +164,8 @@ private:
         }
         if (options_.seed % 4 == 0 && !options_.rush) editors_ = std::make_unique<Editors>(cluster_);
         if (options_.uploads) uploaders_ = std::make_unique<Uploaders>(cluster_);
-        const u32 level = levelFor(options_.uploads ? Feature::kObjects : Feature::kVolumes); // of the intruder's requests
+        if (options_.snapshots) photographers_ = std::make_unique<Photographers>(cluster_);
+        const u32 level = newest ? kLevel : levelFor(Feature::kVolumes); // of the intruder's requests
         if (!otherVolume_.none()) intruder_ = std::make_unique<Intruder>(cluster_, otherVolume_, arenas_, level);
         if (options_.seed % 8 == 7 && chaos_.crashes && cluster_.replicas == 3 && !options_.rush) {
             strander_ = std::make_shared<ClientLife>(cluster_, ++cluster_.nodes, net::CallerLimits(), 0);
@@ -188,15 +192,24 @@ private:
         agree();
         verifyInvariants(cluster_);
         for (auto& a : arenas_) verifyTree(cluster_, *a);
+        if (photographers_) {
+            passNight(4 * kHour); // Past versions end, and their blocks are erased.
+            photographers_->conclude();
+        }
+        passNight(world_.seed() % 8 == 0 ? 28 * kHour : 4 * kHour);
+        verifyNoSnapshots(cluster_);
+        if (world_.seed() % 8 == 0 && !options_.uploads) verifyNothingLeft(cluster_); // Uploads stay for a week.
+    }
+
+    void passNight(u64 ns) {
         world_.quiet = true;
         cluster_.night(true);
-        world_.runUntil(world_.now() + (world_.seed() % 8 == 0 ? 28 * kHour : 4 * kHour));
+        world_.runUntil(world_.now() + ns);
         world_.quiet = false;
         cluster_.night(false);
         world_.runUntil(world_.now() + kMinute);
         agree();
         verifyInvariants(cluster_);
-        if (world_.seed() % 8 == 0 && !options_.uploads) verifyNothingLeft(cluster_); // Uploads stay for a week.
     }
 
     // Timed: the load, and the check of each answer. Not the cluster's start before, nor the hours and checks after it.
@@ -403,6 +416,7 @@ private:
         if (editors_) editors_->end();
         if (intruder_) intruder_->end();
         if (uploaders_) uploaders_->end();
+        if (photographers_) photographers_->rest();
         cluster_.network.heal();
         for (auto& m : cluster_.machines) m->kv.unspoil();
         cluster_.upgradeAll();
@@ -435,6 +449,7 @@ private:
     std::unique_ptr<Editors> editors_;
     std::unique_ptr<Intruder> intruder_;
     std::unique_ptr<Uploaders> uploaders_;
+    std::unique_ptr<Photographers> photographers_;
     InodeId otherVolume_; // the intruder's
 };
 

@@ -9,10 +9,11 @@ namespace skua::sim {
 struct RunOptions {
     u64 seed = 1;
     bool trace = false;
-    bool calm = false;    // no faults
-    bool rush = false;    // 8 users who hardly rest, for 10 s: how fast is the simulator?
-    bool uploads = false; // uploaders.h
-    u32 operations = 120; // of each worker, while things go wrong
+    bool calm = false;      // no faults
+    bool rush = false;      // 8 users who hardly rest, for 10 s: how fast is the simulator?
+    bool uploads = false;   // uploaders.h
+    bool snapshots = false; // photographers.h
+    u32 operations = 120;   // of each worker, while things go wrong
     Bugs bugs;
 };
 struct RunResult {

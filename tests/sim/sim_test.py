@@ -15,11 +15,12 @@ CALM = 100 if LONG else 10
 NOT_HERE = {"probe " + p for p in ("a member goes on alone, by a human's word", "who was shut out speaks, and is not heard",
                                    "a change waits while the rows of a backup are taken")}
 # They reach what seeds 1 to 50 miss. A change of the code can make other seeds necessary.
-CHOSEN = (72, 95, 135, 141, 148, 228)
+CHOSEN = (55, 69, 72, 89, 95, 135, 141, 148, 228)
 SHARING = ("a file is folded", "an editor compares its file", "a client grants a lock under its lock lease",
            "a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
            "a watched directory has changed", "an existing directory is leased")
 UPLOADING = ("a finished upload is edited, folded and compared", "a directory is listed by its index")
+PHOTOGRAPHING = ("a snapshot shows one moment", "a mirror has copied only the changes")
 CHUNK = 10          # seeds of a process: a failure hides at most these from the test
 failed = False
 
@@ -84,6 +85,9 @@ seconds = time.monotonic() - started
 uploaded, _, _ = batch("anything fails during uploads", 1, 200 if LONG else 3, ["--uploads"])
 counts.update(uploaded)
 report(all(uploaded[what] for what in UPLOADING), "uploads were finished and an index was built", str([uploaded[what] for what in UPLOADING]))
+photographed, _, _ = batch("anything fails while snapshots are taken", 1, 200 if LONG else 2, ["--snapshots"], [] if LONG else [3, 4])
+counts.update(photographed)
+report(all(photographed[what] for what in PHOTOGRAPHING), "snapshots were taken and mirrored", str([photographed[what] for what in PHOTOGRAPHING]))
 code, output = chunk(FIRST, 2, ["--repeat"])
 report(code == 0, "a seed tells the same story twice", output[-2000:])
 for what, n in sorted(counts.items()):

@@ -8,6 +8,7 @@
 #include "shard/check/invariants.h"
 #include "shard/content/contents.h"
 #include "shard/content/small_contents.h"
+#include "shard/snapshots/rows.h"
 
 namespace skua::sim {
 
@@ -181,6 +182,12 @@ void verifyTree(Cluster& cluster, Arena& arena) {
         if (row->nlink != static_cast<i32>(links))
             world.fail(fmt::format("inode {:x} has nlink {} and {} names", inode.value, row->nlink, links));
     }
+}
+
+void verifyNoSnapshots(Cluster& cluster) {
+    for (const auto& rows : shardRows(cluster))
+        if (countOf<shard::AnySnapshots>(rows) + countOf<shard::SavedRows>(rows) + countOf<shard::KeptContents>(rows) != 0)
+            cluster.world.fail("all snapshots are deleted, and a shard still has rows of theirs");
 }
 
 void verifyNothingLeft(Cluster& cluster) {

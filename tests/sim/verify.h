@@ -15,6 +15,8 @@ std::string whoIsBehind(Cluster& cluster);
 void verifyInvariants(Cluster& cluster);
 // The tree below the arena's root is what its checker has: names, links, attributes, contents.
 void verifyTree(Cluster& cluster, Arena& arena);
+// After the deletion of all snapshots: no row of theirs is left.
+void verifyNoSnapshots(Cluster& cluster);
 // After every retention, reservation and deadline: nothing is left of what was removed or given up, and the
 // services have what is referenced and nothing else.
 void verifyNothingLeft(Cluster& cluster);

@@ -51,6 +51,17 @@ with open_stored(f"format-{LEVEL - 1}") as c:
                 named = {"Bucket": "objects", "Key": key, "UploadId": s3.create_multipart_upload(Bucket="objects", Key=key)["UploadId"]}
                 tags = [s3.upload_part(**named, PartNumber=n, Body=b"part %d" % n * 20_000)["ETag"] for n in (2, 7)]
             s3.complete_multipart_upload(**named, MultipartUpload={"Parts": [{"PartNumber": 7, "ETag": tags[1]}]})
+    if LEVEL == 11:
+        c.skua("volume", "create", "/photographed")
+        folder = f"{c.mount()}/photographed"
+        for name, change in (("first", "yes first | head -c 1500000 > f; echo small > gone; yes gone | head -c 300000 > large"),
+                             ("second", "yes second | dd of=f bs=300000 count=1 iflag=fullblock conv=notrunc,fsync; rm gone large"),
+                             ("third", "echo patch | dd of=f conv=notrunc,fsync")):
+            run("sh", "-ec", change, cwd=folder)
+            c.skua("snapshot", "create", "/photographed", name)
+        run("sh", "-ec", "echo now > f", cwd=folder)
+        c.skua("snapshot", "schedule", "/photographed", "--limit", "1T")
+        c.unmount()
     c.skua("admin", "backup", f"{c.scratch}/backup")
     os.makedirs(TO, exist_ok=True)
     with open(f"{TO}/manifest.txt", "w", encoding="utf-8") as f:

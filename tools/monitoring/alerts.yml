@@ -97,3 +97,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Programs on the mount of {{ $labels.instance }} wait for servers"
+      - alert: SkuaMirrorBehind
+        expr: skua_mirror_lag_seconds > 3 * skua_mirror_period_seconds + 600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of {{ $labels.volume }} is more than three rounds old; the mirror's log and /healthz say why"

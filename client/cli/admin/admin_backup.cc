@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include "client/admin/backup.h"
+#include "client/admin/backup_snapshots.h"
 #include "client/admin/keys.h"
 #include "client/cli/admin/admin.h"
 #include "client/cli/interrupt.h"
@@ -12,7 +13,7 @@ namespace {
 
 struct Options {
     std::string path;
-    bool confirm = false, force = false, json = false;
+    bool confirm = false, force = false, snapshots = false, json = false;
 };
 
 Task<> note(Client& client, Wall taken) {
@@ -25,10 +26,19 @@ Task<Result<>> writeBackup(Client& client, Options o) {
     admin::removePartialBackups(o.path);
     CO_TRY(const auto file, admin::BackupWriter::create(admin::backupToWrite(o.path, wallNow())));
     Temporary partial(file->partialPath()); // goes if a signal ends the program; otherwise it is up to the writer
+    admin::BackupSnapshots snapshots;
+    if (o.snapshots) {
+        (void)co_await admin::dropSnapshotsOfOldBackups(client, file->path(), false); // to make room; it is repeated below
+        snapshots = co_await admin::snapshotForBackup(client, file->path());
+    }
     const auto done = co_await admin::backUp(client, *file);
     partial.keep();
+    if (!done) co_await admin::dropSnapshots(client, snapshots);
     CO_TRY_OK(done);
     co_await note(client, done->head.taken);
+    if (o.snapshots) { CO_TRY_OK(co_await admin::dropSnapshotsOfOldBackups(client, file->path(), true)); }
+    if (const Result<>& taken = snapshots.outcome; !taken)
+        co_return Error(taken.code(), file->path() + " is written, but lacks a snapshot: " + taken.error().detail);
     u64 rows = 0;
     for (const admin::BackedUpGroup& group : done->end.groups) rows += group.rows;
     if (o.json)
@@ -36,6 +46,7 @@ Task<Result<>> writeBackup(Client& client, Options o) {
                              {"bytes", file->bytes()},
                              {"groups", done->end.groups.size()},
                              {"rows", rows},
+                             {"snapshots", snapshots.taken.size()},
                              {"taken", done->head.taken.value / kSecond},
                              {"held_ms", done->held_ns / kMillisecond}});
     else
@@ -99,6 +110,9 @@ void addAdminBackup(Commands& all) {
                         "themselves",
                         "skua admin backup /backup", [o](Client& client, net::Pool&) { return writeBackup(client, *o); });
     f.positional("FILE", o->path, "Where to; a folder gets a file with the time in its name");
+    f.flag("--snapshots", o->snapshots,
+           "Keep a snapshot of every volume for as long as the file exists, so that a restore also has files that were edited "
+           "since");
     f.flag("--json", o->json, "Print JSON");
 }
 

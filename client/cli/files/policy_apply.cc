@@ -7,6 +7,7 @@
 #include "client/cli/cluster/job.h"
 #include "client/cli/progress.h"
 #include "client/tree/policy.h"
+#include "client/tree/snapshots/snapshots.h"
 
 namespace skua::cli {
 
@@ -40,6 +41,8 @@ Task<int> checkDirectory(Client& client, std::string path) {
 Task<int> applyNow(Client& client, std::string path, ApplyFlags flags) {
     const int checked = co_await checkDirectory(client, path);
     if (checked != kFine) co_return checked;
+    const bool kept = co_await client::hasSnapshots(client.metadata, path);
+    if (kept) fail("this volume has snapshots, so files that are written anew take their space twice until those are deleted");
     FileSystem fs(client);
     Progress progress(client.clock);
     client::Applied all;

@@ -3,6 +3,7 @@
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
 #include "client/tree/past.h"
+#include "client/tree/snapshots/snapshots.h"
 
 namespace skua::cli {
 
@@ -18,6 +19,8 @@ Task<Result<>> purge(FileSystem& fs, std::string path, bool recursive, bool as_j
     else
         print(fmt::format("{} past version{} of {} given up; the space is free within 30 minutes\n", count, count == 1 ? "" : "s",
                           path));
+    const bool kept = co_await client::hasSnapshots(fs.metadata(), path);
+    if (kept) fail("this volume has snapshots, which keep their files until `skua snapshot delete` deletes them");
     co_return Ok{};
 }
 

@@ -16,11 +16,6 @@ namespace {
 
 constexpr u64 kStartLimit = 4 * kSecond; // a new leader is chosen within one or two
 
-bool isLocal(const std::string& config) {
-    std::error_code ec;
-    return std::filesystem::exists(std::filesystem::absolute(config, ec).parent_path() / "run", ec);
-}
-
 // Of a cluster on this machine, and of mounts: which processes have ended, and the last line of their logs.
 void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, StatusReport& report) {
     const LocalCluster cluster = keeperOf(config);
@@ -31,7 +26,7 @@ void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, 
         report.facts["mounts"].push_back(
             {{"name", m.name}, {"point", m.point}, {"transport", m.transport}, {"waiting", waiting}, {"lost", m.lost}});
     }
-    report.local = isLocal(config);
+    report.local = admin::isLocalCluster(config);
     for (const auto& name : cluster.names()) {
         if (cluster.pidOf(name)) continue;
         const auto mount = std::ranges::find(mounts, name, &MountPoint::name);
@@ -76,7 +71,7 @@ std::string mountsText(const std::string& config, const std::vector<MountPoint>&
 int withProcessOrAdvice(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits) {
     const auto config = Config::find(settings.config);
     const auto registry = config ? config->registry() : Result<std::vector<std::string>>(Code::NotFound);
-    if (!registry || config->file().empty() || isLocal(config->file())) return withProcess(settings, work, limits);
+    if (!registry || config->file().empty() || admin::isLocalCluster(config->file())) return withProcess(settings, work, limits);
     client::ProcessOptions options;
     options.config = settings.config;
     options.client.limits = limits;

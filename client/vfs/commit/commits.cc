@@ -499,6 +499,7 @@ Task<> Commits::renewHolds() {
             const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
             if (stream && (stream->lapsed() || stream->copies())) vfs_.start(pour(node));
             if (stream && stream->checkDisks()) vfs_.start(feed(node->content, stream));
+            if (node && client::isAlias(node->id)) continue; // Its snapshot keeps it.
             if (node) open[node->id.shard()].push_back(node);
             if (!node || node->uses.handles() == 0 || node->oursAlone() || vfs_.clock.now().value < node->holdDue.value_or(0))
                 continue;

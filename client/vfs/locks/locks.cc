@@ -23,7 +23,9 @@ std::vector<FileLock> ownedBy(const std::vector<FileLock>& locks, const FileLock
     return own;
 }
 
-bool keptHere(const Node& node) { return node.nameless() || node.dropped() || (node.locks && !node.locks->here.empty()); }
+bool keptHere(const Node& node) {
+    return client::isAlias(node.id) || node.nameless() || node.dropped() || (node.locks && !node.locks->here.empty());
+}
 
 std::vector<FileLock> ownLocks(Vfs& vfs, const Node& node, const FileLock& owner) {
     std::vector<FileLock> own = ownedBy(vfs.client.metadata.locks().of(node.id), owner);

@@ -152,6 +152,7 @@ Task<Result<Attributes>> FileSystem::putFile(std::string path, PutOptions option
 }
 
 Task<Result<Attributes>> FileSystem::putFileAt(InodeId dir, std::string name, PutOptions options, Source& source) {
+    if (isAlias(dir)) co_return inSnapshot(); // before any block is written
     CO_TRY(Policy policy, co_await client_.metadata.policyOf(dir));
     CO_TRY_OK(co_await client_.spaceWait.checkFile(policy, source.knownData()));
     FileWriter writer(client_, std::move(policy), dir.shard());

@@ -41,12 +41,13 @@ TEST(Rights, AClientDoesNotSpeakForServersToShardsAndCoordinators) {
     const shard::Shard shard(kKeys);
     const auto files = allowed<shard::Request>(shard);
     for (const char* of_servers :
-         {"Fate",        "ServiceContents", "TakeGarbage", "ReplaceBlock",  "DoneGarbage", "RetireService", "TakeRepairs",
-          "TakeMoves",   "Deliver",         "Step",        "Purge",         "Delivered",   "ReportQuota",   "FreeSooner",
-          "OfferBlocks", "AdoptBlocks",     "FindGarbage", "SetShardCount", "RankVolumes", "OrderDirectory"})
+         {"Fate",        "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService",
+          "TakeRepairs", "TakeMoves",       "Deliver",     "Step",         "Purge",       "Delivered",
+          "ReportQuota", "FreeSooner",      "OfferBlocks", "AdoptBlocks",  "FindGarbage", "SetShardCount",
+          "RankVolumes", "OrderDirectory",  "Freeze",      "Cut",          "DropSnapshot"})
         EXPECT_FALSE(files.contains(of_servers)) << of_servers;
-    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 20);
-    EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 3);
+    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 23);
+    EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 4);
 }
 
 TEST(Rights, ThePolicyOfTheRootIsTheClusters) {

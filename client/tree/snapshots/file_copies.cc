@@ -1,0 +1,218 @@
+#include "client/tree/snapshots/file_copies.h"
+
+#include <sys/stat.h>
+#include "client/data/edit.h"
+
+namespace skua::client {
+
+namespace {
+
+constexpr u64 kMedium = 256u << 10, kLarge = 8u << 20;
+constexpr u64 kBytesAtOnce = 32u << 20; // of an edit, or of a comparison
+constexpr std::size_t kPiecesAtOnce = 256;
+
+bool sameAttributes(const Attributes& a, const Attributes& b) {
+    return a.mode == b.mode && a.uid == b.uid && a.gid == b.gid && a.mtime == b.mtime;
+}
+
+// As they are stored, so that access control lists stay exactly the same.
+Task<Result<Xattrs>> storedXattrsOf(Metadata& metadata, shard::DirEntry entry) {
+    Xattrs all;
+    if (entry.xattrs) {
+        for (const shard::Xattr& one : *entry.xattrs)
+            if (one.name != kUndeleteXattr) all.push_back({one.name, one.value.value});
+        co_return all;
+    }
+    CO_TRY(const auto names, co_await xattrNamesOf(metadata, entry.inode));
+    for (const std::string& name : names) {
+        CO_TRY(std::string value, co_await metadata.getXattr(entry.inode, name));
+        all.push_back({name, std::move(value)});
+    }
+    co_return all;
+}
+
+Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& source, InodeId inode, Wall mtime) {
+    CO_TRY_OK(co_await appendAll(writer, source));
+    shard::SetContent set;
+    set.inode = inode;
+    set.mtime = mtime;
+    for (;;) {
+        CO_TRY(set.content, co_await writer.finish());
+        set.reservation = writer.reservation();
+        const auto done = co_await client.metadata.setContent(set);
+        if (done) client.committed(writer.id());
+        if (done.code() != Code::Expired) co_return done;
+        CO_TRY(const bool again, co_await writer.renew());
+        if (!again) co_return done;
+    }
+}
+
+Task<Result<std::string>> bytesAt(FileReader& reader, u64 offset, u64 length) {
+    CO_TRY(const auto pieces, co_await reader.pieces(offset, length));
+    std::string bytes;
+    for (const Buffer& piece : pieces) bytes += piece.view();
+    co_return bytes;
+}
+
+} // namespace
+
+Task<> RateLimit::take(u64 bytes) {
+    if (bytesPerSecond_ == 0) co_return Ok{};
+    constexpr u64 kBurst = 100 * kMillisecond;
+    const u64 now = clock_.now().value;
+    paidUntil_ = {std::max(paidUntil_.value, now - std::min(now, kBurst)) + bytes * kSecond / bytesPerSecond_};
+    if (paidUntil_.value > now) co_await sleepFor(clock_, paidUntil_.value - now);
+    co_return Ok{};
+}
+
+class FileCopies::Turn {
+public:
+    explicit Turn(Semaphore* permits) : permits_(permits, [](Semaphore* held) { held->release(); }) {}
+
+private:
+    std::unique_ptr<Semaphore, void (*)(Semaphore*)> permits_;
+};
+
+class FileCopies::LimitedSource final : public Source {
+public:
+    LimitedSource(FileReader& reader, FileCopies& copies) : source_(reader), copies_(copies) {}
+    Task<Result<Some>> next() override {
+        CO_TRY(const Some some, co_await source_.next());
+        copies_.tally_.bytes += some.bytes.size();
+        co_await copies_.limit_.take(some.bytes.size());
+        co_return some;
+    }
+
+private:
+    ReaderSource source_;
+    FileCopies& copies_;
+};
+
+Task<FileCopies::Turn> FileCopies::turnFor(u64 size) {
+    Semaphore* const permits = size > kLarge ? &large_ : size > kMedium ? &medium_ : nullptr;
+    if (permits) co_await permits->acquire();
+    co_return Turn(permits);
+}
+
+Task<Result<Attributes>> FileCopies::createFile(InodeId dir, shard::DirEntry from) {
+    const Attributes a = *from.attributes;
+    const Turn turn = co_await turnFor(a.size);
+    PutOptions options{a.mode, {a.uid, a.gid}, a.atime, a.mtime, false, {}, {}};
+    CO_TRY(options.xattrs, co_await storedXattrsOf(source_.metadata(), from));
+    CO_TRY(const auto reader, co_await source_.open(a.inode));
+    LimitedSource bytes(*reader, *this);
+    co_return co_await target_.putFileAt(dir, from.name, options, bytes);
+}
+
+Task<Result<Attributes>> FileCopies::create(InodeId dir, shard::DirEntry from) {
+    const Attributes a = *from.attributes;
+    const Owner owner{a.uid, a.gid};
+    Metadata& metadata = target_.metadata();
+    if (a.inode.isDirectory()) co_return co_await metadata.mkdir(dir, from.name, 0700, owner);
+    Result<Attributes> made = Code::Invalid;
+    if (a.inode.isFile()) {
+        made = co_await createFile(dir, from);
+    } else if (S_ISLNK(a.mode)) {
+        CO_TRY(const std::string target, co_await source_.metadata().readLink(a.inode));
+        made = co_await metadata.symlink(dir, from.name, target, owner);
+    } else {
+        made = co_await metadata.makeNode(dir, from.name, a.mode, a.device, owner);
+    }
+    CO_TRY_OK(made);
+    tally_.files++;
+    if (a.inode.isFile() && made->mtime == a.mtime) co_return made; // A commit cannot bring the time 0.
+    const shard::DirEntry to{0, from.name, made->inode, *made};
+    CO_TRY_OK(co_await copyTraits(from, to));
+    co_return made;
+}
+
+Task<Result<Attributes>> FileCopies::replaceBytes(InodeId dir, Attributes from, InodeId to) {
+    const Turn turn = co_await turnFor(from.size);
+    CO_TRY(const Policy policy, co_await target_.metadata().policyOf(dir));
+    CO_TRY(const auto reader, co_await source_.open(from.inode));
+    LimitedSource bytes(*reader, *this);
+    FileWriter writer(target_.client(), policy, to.shard());
+    const auto done = co_await setContent(target_.client(), writer, bytes, to, from.mtime);
+    if (!done) co_await writer.giveUp();
+    tally_.files += done ? 1 : 0;
+    co_return done;
+}
+
+Task<Result<Attributes>> FileCopies::copyRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges) {
+    const Turn turn = co_await turnFor(ranges.bytes());
+    Edit empty;
+    empty.inode = to;
+    empty.size = from.size;
+    CO_TRY(empty.policy, co_await target_.metadata().policyOf(dir));
+    CO_TRY(const auto reader, co_await source_.open(from.inode));
+    reader->setReadAhead(0);
+    Edit edit = empty;
+    u64 gathered = 0;
+    for (const auto& range : ranges) {
+        for (u64 at = range.first; at < range.second;) {
+            CO_TRY(const Run run, co_await reader->runAt(at));
+            const u64 length = std::min({run.end - at, range.second - at, run.hole ? kMaxFileSize : kBytesAtOnce - gathered});
+            if (run.hole) {
+                edit.holes.push_back({at, {}});
+                edit.hole_lengths.push_back(length);
+                at += length;
+            } else {
+                CO_TRY(const auto pieces, co_await reader->pieces(at, length));
+                for (const Buffer& piece : pieces) edit.pieces.push_back({std::exchange(at, at + piece.size()), piece});
+                gathered += length;
+                tally_.bytes += length;
+                co_await limit_.take(length);
+            }
+            if (gathered < kBytesAtOnce && edit.pieces.size() + edit.holes.size() < kPiecesAtOnce) continue;
+            CO_TRY_OK(co_await editFile(target_.client(), edit));
+            edit = empty;
+            gathered = 0;
+        }
+    }
+    tally_.files++;
+    edit.mtime = from.mtime; // Only now, so that a comparison does not take a half-copied file for equal.
+    co_return co_await editFile(target_.client(), edit);
+}
+
+Task<Result<>> FileCopies::copyTraits(shard::DirEntry from, shard::DirEntry to) {
+    Metadata& metadata = target_.metadata();
+    CO_TRY(const Xattrs wanted, co_await storedXattrsOf(source_.metadata(), from));
+    CO_TRY(const Xattrs there, co_await storedXattrsOf(metadata, to));
+    for (const Xattr& one : there) // first, because all of them together have a limit
+        if (std::ranges::count(wanted, one) == 0) { CO_TRY_OK(co_await metadata.removeXattr(to.inode, one.name)); }
+    for (const Xattr& one : wanted)
+        if (std::ranges::count(there, one) == 0) { CO_TRY_OK(co_await storeXattr(metadata, to.inode, one.name, one.value)); }
+    const Attributes &a = *from.attributes, &b = *to.attributes;
+    if (sameAttributes(a, b)) co_return Ok{};
+    const shard::SetAttr set{to.inode, a.mode & 07777, a.uid, a.gid, a.atime, a.mtime};
+    CO_TRY_OK(co_await metadata.setAttr(set));
+    co_return Ok{};
+}
+
+Task<Result<bool>> FileCopies::sameTraits(shard::DirEntry from, shard::DirEntry to) {
+    if (!sameAttributes(*from.attributes, *to.attributes)) co_return false;
+    CO_TRY(const Xattrs wanted, co_await storedXattrsOf(source_.metadata(), from));
+    CO_TRY(const Xattrs there, co_await storedXattrsOf(target_.metadata(), to));
+    co_return std::ranges::is_permutation(wanted, there);
+}
+
+Task<Result<bool>> FileCopies::sameBytes(Attributes from, InodeId to) {
+    const Turn turn = co_await turnFor(from.size);
+    CO_TRY(const auto original, co_await source_.open(from.inode));
+    CO_TRY(const auto copy, co_await target_.open(to));
+    if (original->size() != copy->size()) co_return false;
+    for (u64 at = 0, end = 0; at < from.size; at = end) {
+        CO_TRY(const Run first, co_await original->runAt(at));
+        CO_TRY(const Run second, co_await copy->runAt(at));
+        end = first.hole && second.hole ? std::min(first.end, second.end) : std::min(from.size, at + kLarge);
+        if (first.hole && second.hole) continue;
+        CO_TRY(const std::string wanted, co_await bytesAt(*original, at, end - at));
+        const auto there = co_await bytesAt(*copy, at, end - at);
+        if (there ? *there != wanted : there.code() == Code::Corrupt) co_return false;
+        CO_TRY_OK(there);
+        co_await limit_.take(end - at);
+    }
+    co_return true;
+}
+
+} // namespace skua::client

@@ -1,0 +1,170 @@
+#include "client/tree/snapshots/snapshots.h"
+
+#include "client/tree/volumes.h"
+#include "core/data/names.h"
+#include "core/data/time_name.h"
+
+namespace skua::client {
+
+namespace {
+
+constexpr int kAttempts = 4, kLevelLooks = 100;
+constexpr u64 kLookAgain = 200 * kMillisecond;
+
+// A new cluster reaches its level a few seconds after its start.
+template <class Request>
+Task<Result<typename Request::Reply>> sendPatiently(Client& client, Request request) {
+    for (int look = 1;; look++) {
+        auto reply = co_await client.metadata.leases().mutate(kCoordinatorGroup, request);
+        client.metadata.snapshots().forgetNames(request.volume);
+        if (reply.code() != Code::NotSupported || look == kLevelLooks) co_return reply;
+        const bool soon = co_await client.metadata.features().comesSoon(Feature::kSnapshots);
+        if (!soon) co_return reply;
+        co_await sleepFor(client.clock, kLookAgain);
+    }
+}
+
+Task<> askShard(Client& client, ShardId shard, InodeId volume, SnapshotState& state, Result<>& outcome) {
+    const shard::GetSnapshots request{volume};
+    const auto reply = co_await client.metadata.caller().query(groupOf(shard), request);
+    if (!reply) {
+        if (reply.code() != Code::NotSupported) outcome = reply.error();
+        co_return Ok{};
+    }
+    state.kept_bytes += reply->kept_bytes;
+    for (const SnapshotInfo& one : state.list.snapshots)
+        if (shard.value < one.shards && !std::ranges::binary_search(reply->snapshots, one.id)) state.incomplete.insert(one.id);
+    co_return Ok{};
+}
+
+} // namespace
+
+Task<Result<VolumeRef>> findVolume(Client& client, std::string path) {
+    CO_TRY(const Place place, co_await resolveExisting(client.metadata, path, Follow::kLast));
+    const shard::GetVolumeOf request{place.attributes->inode};
+    const Error other(Code::Invalid, place.path + " is not a volume; use /, or one that `skua volume list` shows");
+    if (isAlias(request.inode)) co_return other;
+    const auto in = co_await client.metadata.caller().query(groupOf(request.inode.shard()), request);
+    if (in.code() == Code::NotSupported || in.code() == Code::Invalid)
+        co_return Error(Code::NotSupported,
+                        "snapshots need level 11; `skua admin upgrade` says how to raise the cluster's level");
+    CO_TRY_OK_AT(place.path, in);
+    const VolumeRef volume{in->volume, place.path};
+    if (volume.top() != request.inode) co_return other;
+    co_return volume;
+}
+
+Task<Result<std::vector<VolumeRef>>> allVolumes(Client& client) {
+    CO_TRY(const auto others, co_await listVolumes(client));
+    std::vector<VolumeRef> all{{{}, "/"}};
+    for (const Volume& other : others) all.push_back({other.id, other.path});
+    co_return all;
+}
+
+Task<Result<SnapshotInfo>> createSnapshot(Client& client, VolumeRef volume, std::string name, std::string note) {
+    const std::string path = joinPath(joinPath(volume.path, kSnapshotsName), name);
+    CO_TRY_OK_AT(path, checkName(name));
+    const cdc::CreateSnapshot request{volume.id, name, note};
+    for (int attempt = 1;; attempt++) {
+        const auto made = co_await sendPatiently(client, request);
+        if (made) co_return made;
+        if (made.code() != Code::Conflict) co_return withPath(made.error(), path);
+        if (attempt == kAttempts)
+            co_return Error(Code::Unavailable, volume.path + ": no snapshot was taken: " + made.error().detail);
+        co_await sleepFor(client.clock, attempt * attempt * kLookAgain); // Writers get their turn.
+    }
+}
+
+Task<Result<SnapshotInfo>> createSnapshotNow(Client& client, VolumeRef volume, std::string prefix, std::string note) {
+    const std::string name = timeName(prefix, client.clock.wall());
+    for (std::size_t n = 1;; n++) {
+        const std::string unique = n == 1 ? name : name + "-" + std::to_string(n);
+        auto made = co_await createSnapshot(client, volume, unique, note);
+        if (made.code() != Code::Exists || n > cdc::kMostSnapshots) co_return made;
+    }
+}
+
+Task<Result<>> deleteSnapshot(Client& client, VolumeRef volume, std::string name) {
+    const std::string path = joinPath(joinPath(volume.path, kSnapshotsName), name);
+    CO_TRY_OK_AT(path, checkName(name));
+    const cdc::DeleteSnapshot request{volume.id, name};
+    CO_TRY_OK_AT(path, co_await sendPatiently(client, request));
+    co_return Ok{};
+}
+
+Task<Result<SnapshotList>> listSnapshots(Client& client, VolumeRef volume) {
+    const cdc::ListSnapshots request{volume.id};
+    CO_TRY_AT(volume.path, SnapshotList list, co_await client.metadata.caller().query(kCoordinatorGroup, request));
+    co_return list;
+}
+
+Task<Result<SnapshotInfo>> findSnapshot(Client& client, VolumeRef volume, std::string name) {
+    CO_TRY(const SnapshotList list, co_await listSnapshots(client, volume));
+    const auto found = std::ranges::find(list.snapshots, name, &SnapshotInfo::name);
+    if (found != list.snapshots.end()) co_return *found;
+    co_return Error(Code::NotFound, "the snapshot '" + name + "' of " + volume.path + "; `skua snapshot list` shows all");
+}
+
+Task<Result<>> setSchedule(Client& client, VolumeRef volume, ScheduleChange change) {
+    change.volume = volume.id;
+    CO_TRY_OK_AT(volume.path, co_await sendPatiently(client, change));
+    co_return Ok{};
+}
+
+Task<Result<SnapshotState>> inspectSnapshots(Client& client, VolumeRef volume) {
+    SnapshotState state;
+    CO_TRY(state.list, co_await listSnapshots(client, volume));
+    Result<> outcome = Ok{};
+    TaskGroup shards;
+    for (u16 n = 0; n < client.cluster.shards(); n++) shards.spawn(askShard(client, ShardId{n}, volume.id, state, outcome));
+    co_await shards.all();
+    CO_TRY_OK_AT(volume.path, outcome);
+    if (state.incomplete.empty()) co_return state;
+    // They may have been deleted meanwhile.
+    CO_TRY(state.list, co_await listSnapshots(client, volume));
+    std::erase_if(state.incomplete,
+                  [&](SnapshotId id) { return std::ranges::count(state.list.snapshots, id, &SnapshotInfo::id) == 0; });
+    co_return state;
+}
+
+Task<bool> hasSnapshots(Metadata& metadata, std::string path) {
+    for (;; path.resize(std::max<std::size_t>(path.rfind('/'), 1))) {
+        const auto place = co_await resolveExisting(metadata, path, Follow::kLast);
+        if (place && place->isDirectory()) {
+            const auto index = co_await metadata.snapshots().indexOf(place->attributes->inode);
+            co_return index.has_value();
+        }
+        if (path.size() <= 1 || !path.starts_with('/')) co_return false;
+    }
+}
+
+Task<Result<InodeId>> directoryInSnapshot(Metadata& metadata, std::string path) {
+    const Error other(Code::Invalid, path + " is not a directory in a snapshot; write a path like /lab/.snapshots/NAME");
+    if (!path.starts_with('/')) co_return other;
+    CO_TRY(const Place place, co_await resolveExisting(metadata, path, Follow::kLast));
+    if (!place.isDirectory() || !isFrozen(place.attributes->inode)) co_return other;
+    co_return place.attributes->inode;
+}
+
+Task<Result<std::optional<Attributes>>> SnapshotTree::find(InodeId inode) const {
+    std::optional<Attributes> found;
+    if (inode.none() || inode.shard().value >= shards_) co_return found;
+    const auto asked = co_await client.metadata.getAttr(alias(inode));
+    if (asked.code() != Code::NotFound) { CO_TRY(found, asked); }
+    co_return found;
+}
+
+Task<Result<std::vector<shard::DirEntry>>> entriesOf(Metadata& metadata, InodeId dir) {
+    constexpr u32 kAtOnce = 2048;
+    std::vector<shard::DirEntry> all;
+    for (u64 cookie = 0;;) {
+        CO_TRY(auto some, co_await metadata.readDirFully(dir, cookie, kAtOnce));
+        for (shard::DirEntry& entry : some.entries) {
+            cookie = std::max(cookie, entry.cookie);
+            all.push_back(std::move(entry));
+        }
+        if (some.end || some.entries.empty()) co_return all;
+    }
+}
+
+} // namespace skua::client

@@ -1,0 +1,213 @@
+// Mirrors between two volumes of one World, with interruptions anywhere.
+#include "client/tree/snapshots/mirror.h"
+
+#include "client/tree/snapshots/changes.h"
+#include "core/data/name_order.h"
+#include "core/store/kv_memory.h"
+#include "tests/unit/support/snapshot_world.h"
+
+namespace skua::test {
+namespace {
+
+// A client whose requests stop arriving after a number of them, as if its process had been killed.
+class MortalClient final : net::Transport {
+public:
+    MortalClient(World& world, ClientId id, u64 requests) : world_(world), client(world.clock, *this, optionsOf(world, id)) {
+        EXPECT_TRUE(world.run(client.start(kSecond)));
+        left_ = requests;
+    }
+    ~MortalClient() override {
+        client.stop();
+        (void)world_.run(client.stopped());
+    }
+    MortalClient(const MortalClient&) = delete;
+
+private:
+    static client::ClientOptions optionsOf(const World& world, ClientId id) {
+        client::ClientOptions options = world.client.options;
+        options.client = id;
+        options.limits.total_ns = kSecond;
+        return options;
+    }
+    Task<Result<net::Message>> call(net::Address to, net::Message request, u64 limit_ns) override {
+        if (request.kind == net::Kind::kGroup && left_ == 0) co_return Error(Code::Unavailable, "the process has ended");
+        left_ -= request.kind == net::Kind::kGroup ? 1 : 0;
+        co_return co_await world_.transport.call(std::move(to), std::move(request), limit_ns);
+    }
+
+    World& world_;
+    u64 left_ = ~u64{0};
+
+public:
+    client::Client client;
+};
+
+class Mirrors : public testing::Test {
+protected:
+    Result<client::MirrorRound> round(client::MirrorOptions options = {}, u64 requests = ~u64{0}) {
+        MortalClient process(w, ClientId{++processes}, requests);
+        client::Mirror mirror(process.client, w.volume, process.client, copy, state);
+        tally = {};
+        const u64 begun = w.clock.now().value;
+        auto done = w.run(mirror.round(options, tally));
+        took_ns = w.clock.now().value - begun;
+        return done;
+    }
+    void expectEqualAfterARound(client::MirrorOptions options = {}) {
+        last = round(options);
+        ASSERT_TRUE(last) << last.error().message();
+        EXPECT_EQ(differenceOf(w.tree("/v/.snapshots/" + last->snapshot.name), w.tree("/copy")), "");
+    }
+    void edit(const std::string& path, client::Edit change) {
+        change.inode = w.run(w.fs.stat(path)).value().inode;
+        ASSERT_TRUE(w.run(client::editFile(w.client, change)));
+    }
+    void overwrite(const std::string& path, u64 offset, const std::string& bytes, std::optional<Wall> mtime = {}) {
+        client::Edit change;
+        change.pieces.push_back({offset, Buffer::copyOf(bytes)});
+        change.mtime = mtime;
+        edit(path, change);
+    }
+
+    SnapshotWorld w;
+    const client::VolumeRef copy{newVolume(w, "/copy"), "/copy"};
+    store::KvMemory state;
+    client::Tally tally;
+    Result<client::MirrorRound> last = Code::NotFound;
+    u64 processes = 100, took_ns = 0;
+};
+
+class RandomMirrors : public Mirrors, public testing::WithParamInterface<u64> {
+protected:
+    Diary diary{w.client, "/v", GetParam()};
+    Random random{GetParam()};
+};
+
+TEST_P(RandomMirrors, EachRoundCopiesOnlyTheChangesAndEqualsItsSnapshot) {
+    for (int n = 0; n < 20 && !HasFailure(); n++) {
+        w.write(diary, random.below(20));
+        expectEqualAfterARound();
+        EXPECT_EQ(last && last->compared, n == 0);
+    }
+    EXPECT_EQ(w.run(client::listSnapshots(w.client, w.volume)).value().snapshots.size(), 1u);
+    EXPECT_EQ(w.run(client::listSnapshots(w.client, copy)).value().snapshots.size(), 1u);
+}
+
+TEST_P(RandomMirrors, ARoundGoesOnAfterCrashesAnywhere) {
+    for (int n = 0; n < 15 && !HasFailure(); n++) {
+        w.write(diary, random.below(20));
+        for (u64 crashes = 1 + random.below(3); crashes > 0; crashes--) {
+            (void)round({}, random.below(120));
+            if (random.oneIn(2)) state.crash();
+            if (random.oneIn(4)) w.write(diary, 3);
+        }
+        expectEqualAfterARound();
+    }
+}
+
+TEST_P(RandomMirrors, PromotionUndoesAnUnfinishedRound) {
+    w.write(diary, 30);
+    expectEqualAfterARound();
+    const Tree complete = w.tree("/copy");
+    w.write(diary, 30);
+    for (u64 requests = 20; w.tree("/copy") == complete; requests += 5) ASSERT_FALSE(round({}, requests));
+    const auto promoted = w.run(client::promoteMirror(w.client, copy, tally));
+    ASSERT_TRUE(promoted) << promoted.error().message();
+    EXPECT_EQ(differenceOf(complete, w.tree("/copy")), "");
+    EXPECT_EQ(round().code(), Code::Conflict);
+}
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomMirrors, testing::Range<u64>(1, 7));
+
+TEST_F(Mirrors, ASmallEditSendsItsPagesAndAHoleSendsNothing) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(4u << 20)));
+    expectEqualAfterARound();
+    overwrite("/v/f", 100 * kPage, std::string(kPage, 'x'));
+    expectEqualAfterARound();
+    EXPECT_EQ(tally.bytes, kPage);
+    client::Edit punch;
+    punch.holes.push_back({1u << 20, {}});
+    punch.hole_lengths.push_back(2u << 20);
+    edit("/v/f", punch);
+    expectEqualAfterARound();
+    EXPECT_EQ(tally.bytes, 0u);
+}
+
+TEST_F(Mirrors, WithoutItsStateItComparesAndCopiesOnlyWhatDiffers) {
+    for (const char* path : {"/v/same", "/v/changed"}) ASSERT_TRUE(w.put(path, World::bytes(100'000)));
+    expectEqualAfterARound();
+    ASSERT_TRUE(w.put("/v/changed", "short"));
+    ASSERT_TRUE(state.replace("", "\xff", {}));
+    expectEqualAfterARound();
+    EXPECT_EQ(tally.bytes, 5u);
+}
+
+TEST_F(Mirrors, ItStopsAtAChangedTargetAndOverwritesItOnlyAfterASnapshot) {
+    ASSERT_TRUE(w.put("/copy/theirs", "valuable"));
+    EXPECT_EQ(round().code(), Code::Conflict);
+    expectEqualAfterARound({.overwrite = true});
+    EXPECT_EQ(w.get("/copy/.snapshots/" + last->overwritten + "/theirs").value(), "valuable");
+    ASSERT_TRUE(w.put("/copy/more", "valuable"));
+    EXPECT_EQ(round().code(), Code::Conflict);
+    EXPECT_EQ(w.get("/copy/more").value(), "valuable");
+}
+
+TEST_F(Mirrors, AChangeBySomebodyElseDuringARoundNeverEntersACompleteCopy) {
+    const std::vector<std::function<void()>> changes{
+        [&] { EXPECT_TRUE(w.put("/copy/intruder", "x")); }, [&] { overwrite("/copy/same", 5, "wrong"); },
+        [&] { EXPECT_TRUE(w.run(w.fs.unlink("/copy/same"))); },
+        [&] { EXPECT_TRUE(w.run(w.fs.chmod(w.run(w.fs.stat("/copy/same")).value().inode, 0777))); }};
+    for (const char* path : {"/v/same", "/v/edited"}) ASSERT_TRUE(w.put(path, World::bytes(100'000)));
+    const auto interrupt = [&] {
+        expectEqualAfterARound({.overwrite = true, .verify = true});
+        overwrite("/v/edited", 0, std::to_string(processes));
+        for (u64 requests = 1; !client::Mirror(w.client, w.volume, w.client, copy, state).hasBegun(); requests++)
+            ASSERT_FALSE(round({}, requests));
+    };
+    for (const auto& change : changes) {
+        interrupt();
+        change();
+        for (int again = 0; again < 2; again++) EXPECT_EQ(round().code(), Code::Conflict);
+    }
+    interrupt();
+    overwrite("/copy/edited", 50'000, "wrong"); // The mirror cannot tell this from its own change, so it copies the page.
+    expectEqualAfterARound();
+    EXPECT_EQ(tally.bytes, 2 * kPage);
+}
+
+TEST_F(Mirrors, ALinkCountThatArrivesLateIsNoChangeOfTheTarget) {
+    ASSERT_TRUE(w.put("/v/f", "x"));
+    expectEqualAfterARound();
+    const InodeId file = w.run(w.fs.stat("/copy/f")).value().inode;
+    ASSERT_TRUE(w.run(w.fs.link("/copy/f", "/copy/g")));
+    w.cluster.damage(groupOf(copy.id.shard()),
+                     [&](store::Transaction& rows) { shard::Entries::erase(rows, {copy.id, hashOfName("g"), "g"}); });
+    const auto twin = w.run(client::findSnapshot(w.client, copy, last->snapshot.name));
+    EXPECT_FALSE(
+        w.run(client::changesBetween(w.client, copy, twin.value(), client::kPresentState)).value().inodes.contains(file));
+}
+
+TEST_F(Mirrors, AnUnreadableFileStopsItOnlyUntilThatFileIsRemoved) {
+    ASSERT_TRUE(w.put("/v/lost", World::bytes(100'000)));
+    for (auto& [_, disk] : w.transport.disks) disk.blocks.clear();
+    EXPECT_FALSE(round());
+    ASSERT_TRUE(w.run(w.fs.unlink("/v/lost")));
+    expectEqualAfterARound();
+}
+
+TEST_F(Mirrors, VerifyFindsBytesThatDifferUnderTheSameSizeAndTime) {
+    const Attributes file = w.put("/v/f", World::bytes(100'000)).value();
+    expectEqualAfterARound();
+    overwrite("/copy/f", 5, "wrong", file.mtime);
+    expectEqualAfterARound({.overwrite = true, .verify = true});
+    EXPECT_EQ(last->mended, 1u);
+}
+
+TEST_F(Mirrors, ItKeepsToItsBandwidth) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(4u << 20)));
+    expectEqualAfterARound({.bytes_per_s = 1u << 20});
+    EXPECT_GT(took_ns, 3800 * kMillisecond);
+    EXPECT_LT(took_ns, 5 * kSecond);
+}
+
+} // namespace
+} // namespace skua::test
