@@ -15,7 +15,7 @@ namespace skua::test {
 // By path below its top: a letter for the type, and all that a mirror must keep.
 using Tree = std::map<std::string, std::string>;
 
-// The first difference; empty: there is none.
+// Describes the first difference, or returns an empty string if the trees are equal.
 inline std::string differenceOf(const Tree& wanted, const Tree& found) {
     const auto [left, right] = std::ranges::mismatch(wanted, found);
     const auto text = [](const Tree& tree, auto at) { return at == tree.end() ? "nothing" : at->first + " " + at->second; };
