@@ -33,7 +33,7 @@ void randomise(Random& rng, T& v) {
     } else {
         v.fields([&](auto&... f) { (randomise(rng, f), ...); });
         if constexpr (Grown<T>) // as an older release would send it
-            if (rng.oneIn(2)) eachLateField(v, [](auto& f, const auto& fresh) { f = fresh; });
+            if (rng.oneIn(2)) eachLateField(v, [](auto& f, const auto& fresh, u32) { f = fresh; });
     }
 }
 

@@ -103,7 +103,7 @@ constexpr std::size_t wholeSizeOf(const T& v) {
     std::size_t n = sizeOf(v);
     if constexpr (growsInside<T>()) {
         std::size_t left = lateFields(v);
-        eachLateField(v, [&](const auto& f, const auto&) { n += left == 0 ? 0 : (left--, sizeOf(f)); });
+        eachLateField(v, [&](const auto& f, const auto&, u32) { n += left == 0 ? 0 : (left--, sizeOf(f)); });
     }
     return n;
 }
@@ -200,7 +200,7 @@ inline u8* putWhole(u8* p, const T& v) {
     p = put(p, v);
     if constexpr (growsInside<T>()) {
         std::size_t left = lateFields(v);
-        eachLateField(v, [&](const auto& f, const auto&) { p = left == 0 ? p : (left--, put(p, f)); });
+        eachLateField(v, [&](const auto& f, const auto&, u32) { p = left == 0 ? p : (left--, put(p, f)); });
     }
     return p;
 }
@@ -280,7 +280,7 @@ inline const u8* getWhole(const u8* p, const u8* end, T& v) {
     p = get(p, end, v);
     if constexpr (growsInside<T>()) {
         if (!p) return nullptr;
-        eachLateField(v, [&](auto& f, const auto& fresh) {
+        eachLateField(v, [&](auto& f, const auto& fresh, u32) {
             if (p == end) f = fresh;
             else if (p) p = get(p, end, f);
         });
@@ -378,7 +378,7 @@ template <Fielded T>
     const u8* p = reinterpret_cast<const u8*>(in.data());
     const u8* const end = p + in.size();
     eachFirstField(v, [&p, end](auto& f) { p = p && p != end ? get(p, end, f) : p; });
-    if constexpr (growsInside<T>()) eachLateField(v, [&](auto& f, const auto&) { p = p && p != end ? get(p, end, f) : p; });
+    if constexpr (growsInside<T>()) eachLateField(v, [&](auto& f, const auto&, u32) { p = p && p != end ? get(p, end, f) : p; });
     return p == end;
 }
 

@@ -40,10 +40,9 @@ constexpr u32 levelOf(const T& v) {
         if constexpr (requires { T::kSince; }) level = T::kSince;
         v.fields([&](const auto&... f) { ((level = std::max(level, levelOf(f))), ...); });
         if constexpr (Grown<T>)
-            for (u32 l = level + 1; l <= kLevel; l++)
-                eachFieldOf(l, v, [&](const auto& field, const auto& fresh) {
-                    if (!(field == fresh)) level = l;
-                });
+            eachLateField(v, [&](const auto& field, const auto& fresh, u32 since) {
+                if (since > level && !(field == fresh)) level = since;
+            });
     }
     return level;
 }

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <optional>
 #include <string>
 #include <type_traits>
@@ -181,46 +182,79 @@ constexpr void eachFirstField(T& v, V&& visit) {
         });
 }
 
-// visit(field, its default) for those that came with `level`.
-template <class T, class V>
-constexpr void eachFieldOf(u32 level, T& v, V&& visit) {
+// The levels with which fields came into T or into one of its members, a bit for each.
+template <class T>
+constexpr u64 grownLevels() {
+    static_assert(kLevel < 64);
+    if constexpr (!growsInside<T>()) return 0;
+    else if constexpr (Variant<T>)
+        return
+            []<class... M>(std::type_identity<std::variant<M...>>) { return (grownLevels<M>() | ...); }(std::type_identity<T>{});
+    else {
+        u64 levels = decltype(std::declval<T&>().fields([](auto&... f) {
+            return std::integral_constant<u64, (u64{0} | ... | grownLevels<std::remove_cvref_t<decltype(f)>>())>{};
+        }))::value;
+        if constexpr (Grown<T>) {
+            static_assert(grewInOrder<T>(), "GROWN(level, n, ...): levels up to kLevel, and how many fields there were before");
+            for (std::size_t i = 0; i < std::size(T::kGrown); i += 2) levels |= u64{1} << T::kGrown[i];
+        }
+        return levels;
+    }
+}
+template <class T>
+inline constexpr u64 kGrownLevels = grownLevels<std::remove_const_t<T>>();
+template <class T>
+inline const T kDefault{};
+
+// The walk below takes the levels as template arguments. With levels that are only known when it runs, it looks at every
+// field once for each level, and every new level makes every row slower.
+template <u64 Levels, class T, class V>
+constexpr void eachFieldOfLevels(T& v, V& visit);
+
+template <u32 Level, u32 Since, class F, class V>
+constexpr void visitAtLevel(F& field, const std::remove_const_t<F>& fresh, V& visit) {
+    constexpr u64 bit = u64{1} << Level;
+    if constexpr (Since == Level) visit(field, fresh, Level);
+    // A field that comes with this level brings along all that it has grown by until then.
+    constexpr u64 inside = kGrownLevels<F> & (Since < Level ? bit : Since == Level ? 2 * bit - 1 : 0);
+    if constexpr (inside != 0) eachFieldOfLevels<inside>(field, visit);
+}
+
+// visit(field, its default, its level) for those that came with one of `Levels`, the lowest level first.
+template <u64 Levels, class T, class V>
+constexpr void eachFieldOfLevels(T& v, V& visit) {
     using Plain = std::remove_const_t<T>;
+    constexpr u32 level = std::countr_zero(Levels);
+    constexpr u64 bit = u64{1} << level;
     if constexpr (Variant<Plain>) {
         std::visit(
-            [&](auto& m) {
-                if constexpr (growsInside<std::remove_cvref_t<decltype(m)>>()) eachFieldOf(level, m, visit);
+            [&]<class M>(M& m) {
+                if constexpr ((kGrownLevels<M> & Levels) != 0) eachFieldOfLevels<(kGrownLevels<M> & Levels)>(m, visit);
             },
             v);
     } else {
-        if constexpr (Grown<Plain>)
-            static_assert(grewInOrder<Plain>(),
-                          "GROWN(level, n, ...): levels up to kLevel, and how many fields there were before");
-        static const Plain fresh{};
-        std::size_t i = 0;
-        const auto one = [&](auto& field, const auto& otherwise) {
-            const u32 since = levelOfField<Plain>(i++);
-            if (since == level) visit(field, otherwise);
-            if constexpr (growsInside<std::remove_cvref_t<decltype(field)>>()) {
-                if (since < level) eachFieldOf(level, field, visit);
-                // It was larger than at the oldest level when it came.
-                for (u32 l = kOldestLevel + 1; since == level && l <= level; l++) eachFieldOf(l, field, visit);
-            }
-        };
-        v.fields([&](auto&... f) { fresh.fields([&](const auto&... d) { (one(f, d), ...); }); });
+        v.fields([&](auto&... f) {
+            kDefault<Plain>.fields([&](const auto&... d) {
+                [&]<std::size_t... I>(std::index_sequence<I...>) {
+                    (visitAtLevel<level, levelOfField<Plain>(I)>(f, d, visit), ...);
+                }(std::make_index_sequence<sizeof...(d)>{});
+            });
+        });
+        if constexpr (Levels != bit) eachFieldOfLevels<Levels - bit>(v, visit);
     }
 }
 
-// visit(field, its default) for all that came later, in the order in which they are encoded.
+// visit(field, its default, its level) for all that came later, in the order in which they are encoded.
 template <class T, class V>
-constexpr void eachLateField(T& v, V&& visit) {
-    for (u32 level = kOldestLevel + 1; level <= kLevel; level++) eachFieldOf(level, v, visit);
+constexpr void eachLateField([[maybe_unused]] T& v, [[maybe_unused]] V&& visit) {
+    if constexpr (kGrownLevels<T> != 0) eachFieldOfLevels<kGrownLevels<T>>(v, visit);
 }
 
 // How many of them are encoded: none behind the last that has not its default.
 template <class T>
 constexpr std::size_t lateFields(const T& v) {
     std::size_t seen = 0, last = 0;
-    eachLateField(v, [&](const auto& field, const auto& fresh) {
+    eachLateField(v, [&](const auto& field, const auto& fresh, u32) {
         seen++;
         if (!(field == fresh)) last = seen;
     });

@@ -73,7 +73,7 @@ void store(Context& ctx, InodeId id, const Inode& row) {
 
 void add(Context& ctx, InodeId id, const Inode& row) {
     recount(ctx, std::nullopt, &row);
-    Inodes::put(ctx.rows, {id}, row);
+    Inodes::put(ctx.rows, {id}, row, /*fresh=*/!id.isDirectory()); // A reservation gives out each id only once.
 }
 
 void remove(Context& ctx, InodeId id) {

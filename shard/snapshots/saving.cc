@@ -1,5 +1,6 @@
 #include "shard/snapshots/saving.h"
 
+#include <map>
 #include "shard/snapshots/kept_spans.h"
 #include "shard/snapshots/view.h"
 
@@ -15,8 +16,10 @@ public:
           history_(Histories::get(ctx.rows, {volume}).value_or(HistoryRow{})),
           change_{volume, history_.newest, std::move(key)} {}
 
+    // The volume has a snapshot.
+    bool exists() const { return history_.newest != SnapshotId{}; }
     // The newest snapshot still reads the current row.
-    bool isFree() const { return history_.newest != SnapshotId{} && !has(history_.newest) && !isPassing(); }
+    bool isFree() const { return exists() && !has(history_.newest) && !isPassing(); }
 
     void fill(const SavedRow& row) {
         putSaved(ctx_, change_, row);
@@ -62,38 +65,50 @@ void saveInode(Context& ctx, Slot& slot, InodeId id, const std::optional<Inode>&
     slot.fill(saved);
 }
 
-void inodeChanged(Context& ctx, InodeId id) {
-    const std::optional<Inode> old_row = Inodes::get(ctx.rows.base(), {id}), new_row = Inodes::get(ctx.rows, {id});
+// Returns the inode's volume. `fresh`: its id was never used before, so it has neither an old row nor a saved one.
+InodeId inodeChanged(Context& ctx, InodeId id, bool fresh) {
+    const auto oldRow = [&] { return fresh ? std::nullopt : Inodes::get(ctx.rows.base(), {id}); };
+    const std::optional<Inode> new_row = Inodes::get(ctx.rows, {id});
     const auto saveIn = [&](InodeId volume) {
         Slot slot(ctx, volume, Inodes::at({id}));
-        if (slot.isFree()) {
-            const std::optional<Inode> before = shown(volume, id, old_row);
+        if (fresh ? slot.exists() : slot.isFree()) {
+            const std::optional<Inode> before = shown(volume, id, oldRow());
             if (before != shown(volume, id, new_row)) saveInode(ctx, slot, id, before);
         } else if (!shown(volume, id, new_row)) {
             slot.forgetIfTransient();
         }
     };
-    if (!old_row && !new_row) return;
-    const InodeId volume = old_row ? old_row->volume : new_row->volume;
+    const std::optional<Inode> last_row = new_row ? std::nullopt : oldRow();
+    if (!new_row && !last_row) return {};
+    const InodeId volume = new_row ? new_row->volume : last_row->volume;
     saveIn(volume);
     if (volume == id) saveIn({}); // The root volume shows the top directories of the others.
+    return volume;
 }
 
-void entryChanged(Context& ctx, const EntryKey& key) {
+// `volumes` has those of the directories that the log entry has changed.
+void entryChanged(Context& ctx, const EntryKey& key, const std::map<InodeId, InodeId>& volumes) {
     const std::optional<Entry> before = shown(Entries::get(ctx.rows.base(), key)), after = shown(Entries::get(ctx.rows, key));
     if (before == after) return;
     // A directory dies only long after its last entry has gone.
-    Slot slot(ctx, Inodes::get(ctx.rows, {key.dir}).value_or(Inode{}).volume, Entries::at(key));
+    const InodeId volume =
+        volumes.contains(key.dir) ? volumes.at(key.dir) : Inodes::get(ctx.rows, {key.dir}).value_or(Inode{}).volume;
+    Slot slot(ctx, volume, Entries::at(key));
     if (slot.isFree()) slot.fill(savedAs(before));
     else if (!after) slot.forgetIfTransient();
 }
 
-// The keys that the entry has written in these tables, and whether each has a row now.
-std::vector<std::pair<std::string, bool>> writtenIn(const Context& ctx, std::string_view tables) {
-    std::vector<std::pair<std::string, bool>> keys;
+struct Written {
+    std::string key;
+    bool there, fresh; // It has a row now; it has never had one before.
+};
+
+// What the entry has written in these tables.
+std::vector<Written> writtenIn(const Context& ctx, std::string_view tables) {
+    std::vector<Written> keys;
     for (const store::RowView& row : ctx.rows.writes())
         if (const std::string_view key = row.key.substr(ctx.rows.prefix().size()); tables.contains(key[0]))
-            keys.emplace_back(key, row.value.has_value());
+            keys.push_back({std::string(key), row.value.has_value(), row.fresh});
     return keys;
 }
 
@@ -118,10 +133,15 @@ void countKept(Context& ctx, InodeId volume, u64 bytes) {
 
 void saveNames(Context& ctx) {
     if (!inUse(ctx.rows)) return;
-    for (const auto& [key, _] : writtenIn(ctx, "ie")) {
-        if (const auto inode = keyIn<Inodes>(key)) inodeChanged(ctx, inode->inode);
-        if (const auto entry = keyIn<Entries>(key)) entryChanged(ctx, *entry);
-    }
+    const std::vector<Written> written = writtenIn(ctx, "ie");
+    std::map<InodeId, InodeId> volumes;
+    for (const Written& one : written)
+        if (const auto key = keyIn<Inodes>(one.key)) {
+            const InodeId volume = inodeChanged(ctx, key->inode, one.fresh);
+            if (one.there && key->inode.isDirectory()) volumes.emplace(key->inode, volume);
+        }
+    for (const Written& one : written)
+        if (const auto entry = keyIn<Entries>(one.key)) entryChanged(ctx, *entry, volumes);
 }
 
 void keepContentOf(Context& ctx, InodeId id) {
@@ -165,7 +185,7 @@ void ContentSaver::finish() {
     if (!kept_) return;
     KeptContentRow kept = KeptContents::get(ctx_.rows, {content_}).value_or(KeptContentRow{});
     const std::string own = SmallContents::at({content_}).substr(1); // The keys of all these tables begin with the content.
-    for (const auto& [key, there] : writtenIn(ctx_, "sPWfB")) {
+    for (const auto& [key, there, _] : writtenIn(ctx_, "sPWfB")) {
         const auto span = keyIn<SpanRows>(key);
         if (key.compare(1, own.size(), own) != 0 || (span && isKept(span->offset))) continue;
         Slot slot(ctx_, volume_, key);

@@ -8,7 +8,8 @@ import time
 from collections.abc import Callable
 
 from groups import leader, settled
-from harness import Cluster
+from growth import processor_s
+from harness import Cluster, wait_for
 from keyed import read, with_key
 from small_files import Record, bounded
 from snapshotting import mirror_once
@@ -79,6 +80,12 @@ def edits_per_s(path: str, count: int) -> float:
         return count / (time.monotonic() - started)
 
 
+def is_idle(pid: int) -> bool:
+    before = processor_s([pid])
+    time.sleep(0.5)
+    return processor_s([pid]) - before < 0.05
+
+
 def under_snapshots(record: Record, rounds: int, count: int) -> None:
     """Each round begins with a new snapshot, so that its rows must be saved again."""
     with Cluster(disks=8, shards=8) as c:
@@ -98,6 +105,7 @@ def under_snapshots(record: Record, rounds: int, count: int) -> None:
                 if snapshots:
                     client.skua("snapshot", "delete", "/", snapshots - 1)
                     client.skua("snapshot", "create", "/", snapshots - 1)
+                wait_for(lambda: is_idle(c.pid("shard-0")), 120, "the end of the deletion")
                 made = client.skua("bench", "meta", "--op", "create", "--size", 0, "--count", 20 * count, "--keep", "--json")
                 rates.setdefault(("creating files", snapshots), []).append(json.loads(made.stdout)["ops_per_s"])
                 rates.setdefault(("synced 4 KiB edits", snapshots), []).append(edits_per_s(f"{point}/under-{snapshots}/f", count))

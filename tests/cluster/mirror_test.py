@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """`skua mirror` between two clusters."""
 import os
+import shutil
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -54,6 +55,9 @@ def after_a_promotion_the_mirror_stops_and_the_way_back_copies_only_what_differs
     with Cluster(disks=3, shards=2) as near, Cluster(disks=3, shards=2) as far:
         source, target = site(near), site(far)
         source.skua("put", "/same", input=os.urandom(3 << 20))
+        squashed = with_key(far, "squashed", *RIGHTS, "--squash", "1234:1234")
+        assert "is squashed" in refusal(source, *mirror_words(source, "/", top_of(squashed), "--overwrite"))
+        shutil.rmtree(f"{near.scratch}/state", ignore_errors=True)
         assert mirror_once(source, "/", top_of(target))["bytes"] == 3 << 20
         far.skua("mirror", "promote", "/lab")
         source.skua("put", "/late", input=b"never copied")

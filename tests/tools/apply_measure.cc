@@ -2,10 +2,10 @@
 // disks and sockets. Processor time a create, so that it tells something on a busy machine too; under
 // `valgrind --tool=callgrind` even more.
 //
-//   apply_measure [CREATES [BYTES [REPLICAS [VOLUMES]]]]
+//   apply_measure [CREATES [BYTES [REPLICAS [VOLUMES [SNAPSHOTS]]]]]
 //
 // By default, it makes 100,000 files of 0 bytes with one replica, whose rows are in /tmp. With VOLUMES, the shard has so many
-// volumes, and a key that is confined to the last one makes the files.
+// volumes, and a key that is confined to the last one makes the files. With SNAPSHOTS, their volume has so many.
 #include <sys/resource.h>
 #include <unistd.h>
 #include <cstdio>
@@ -112,6 +112,13 @@ struct World {
         (void)answer();
         limits = std::make_shared<const net::Limits>(net::Limits{"key", dir, net::kAllRights, {}});
     }
+    void takeSnapshot(SnapshotId number) {
+        const InodeId volume = limits ? dir : InodeId{};
+        ask(shard::Freeze{volume, number}, true);
+        (void)answer();
+        ask(shard::Cut{volume, number}, true);
+        (void)answer();
+    }
     // Carries out what was asked; the last answer.
     const std::string& answer() {
         settle();
@@ -140,6 +147,7 @@ int main(int argc, char** argv) {
     const u64 bytes = argc > 2 ? std::strtoull(argv[2], nullptr, 10) : 0;
     const u64 replicas = argc > 3 ? std::strtoull(argv[3], nullptr, 10) : 1;
     const u64 volumes = argc > 4 ? std::strtoull(argv[4], nullptr, 10) : 0;
+    const u64 snapshots = argc > 5 ? std::strtoull(argv[5], nullptr, 10) : 0;
     const std::string dir = "/tmp/apply_measure-" + std::to_string(::getpid());
     {
         std::vector<std::unique_ptr<store::KvRocksdb>> stores;
@@ -152,8 +160,9 @@ int main(int argc, char** argv) {
             stores.push_back(std::move(*kv));
         }
         world.format();
-        if (volumes > 0) world.raiseLevel();
+        if (volumes + snapshots > 0) world.raiseLevel();
         for (u64 n = 1; n <= volumes; n++) world.makeVolume(n);
+        for (u64 n = 1; n <= snapshots; n++) world.takeSnapshot(SnapshotId{volumes + n});
         const double before = processorSeconds();
         shard::ReserveIds::Reply ids;
         for (u64 i = 0; i < creates; i++) {
