@@ -101,7 +101,7 @@ Task<Outcome<>> Connection::respond(Response response, std::optional<u64> length
         text = headOf(response);
         if (request().method != "HEAD") {
             unwritten_ = length.value_or(0);
-            text += response.body;
+            text += std::string(std::move(response.body));
         }
     }
     if (unwritten_ > 0) {

@@ -8,6 +8,7 @@ namespace skua::s3 {
 namespace {
 
 constexpr u64 kMostBucketsInPage = 10'000;
+constexpr const char* kRegion = "us-east-1";
 
 Task<Outcome<Described>> bucketOf(Call& call) { return call.tree.bucket(call.request.bucket); }
 
@@ -38,6 +39,7 @@ Answer listBuckets(Call& call) {
     if (most < 1 || most > kMostBucketsInPage) co_return Fault(Why::InvalidArgument, "max-buckets must be 1 to 10000.");
     if (!after) co_return Fault(Why::InvalidArgument, "The continuation token is not valid.");
     CO_TRY(auto buckets, co_await firstBuckets(call.tree, query.get("prefix"), *after, most + 1));
+    if (query.find("bucket-region").value_or(kRegion) != kRegion) buckets.clear();
     Xml xml("ListAllMyBucketsResult");
     call.addOwner(xml);
     if (buckets.size() > most) {
@@ -47,7 +49,11 @@ Answer listBuckets(Call& call) {
     if (query.has("prefix")) xml.add("Prefix", query.get("prefix"));
     xml.open("Buckets");
     for (const auto& [name, made] : buckets)
-        xml.open("Bucket").add("Name", name).add("CreationDate", isoDate(made.value / kSecond)).close();
+        xml.open("Bucket")
+            .add("Name", name)
+            .add("CreationDate", isoDate(made.value / kSecond))
+            .add("BucketRegion", kRegion)
+            .close();
     co_return xml.response();
 }
 
@@ -58,6 +64,9 @@ Answer createBucket(Call& call) {
     if (wishes && wishes->children.size() > (wishes->child("LocationConstraint") ? 1u : 0u))
         co_return Fault(Why::NotImplemented, "The gateway supports no configuration of a bucket but its location.");
     const Outcome<Described> old = co_await bucketOf(call);
+    const u32 uid = call.tree.owner().uid;
+    // In its first region, S3 lets the owner repeat the request.
+    if (old && !wishes && (uid == 0 || uid == old->attributes.uid)) co_return Response{200, {{"Location", "/" + name}}};
     if (!old) {
         CO_TRY_OK(checkNewBucketName(name));
         CO_TRY(const Described top, co_await call.tree.root());
@@ -71,7 +80,7 @@ Answer createBucket(Call& call) {
 
 Answer headBucket(Call& call) {
     CO_TRY_OK(co_await bucketOf(call));
-    co_return Response{200, {{"x-amz-bucket-region", "us-east-1"}}};
+    co_return Response{200, {{"x-amz-bucket-region", kRegion}}};
 }
 
 Answer deleteBucket(Call& call) {
@@ -80,10 +89,8 @@ Answer deleteBucket(Call& call) {
     // As in S3, unfinished uploads do not keep a bucket that has no objects.
     CO_TRY_OK(call.tree.needToRemove(top, bucket.attributes));
     CO_TRY(bool removed, co_await call.tree.isBare(bucket.attributes.inode));
-    if (removed) {
-        CO_TRY_OK(co_await abortAllUploads(call.tree, call.request.bucket));
-        CO_TRY(removed, co_await call.tree.removeIfBare(top, call.request.bucket, bucket));
-    }
+    if (removed) { CO_TRY(removed, co_await abortAllUploads(call.tree, call.request.bucket)); }
+    if (removed) { CO_TRY(removed, co_await call.tree.removeIfBare(top, call.request.bucket, bucket)); }
     if (removed) co_return Response{204};
     co_return Fault(
         Why::BucketNotEmpty,

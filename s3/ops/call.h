@@ -50,6 +50,7 @@ Answer listObjectsV2(Call& call);
 Answer listObjectVersions(Call& call);
 // get.cc
 Answer getObject(Call& call); // also for HEAD
+Answer getObjectAttributes(Call& call);
 // put.cc
 Answer putObject(Call& call);
 Answer copyObject(Call& call);
@@ -72,6 +73,7 @@ Answer deleteObjectTagging(Call& call);
 inline constexpr u64 kLargestObject = u64{5} << 40;
 // With the description and the conditions in these headers.
 Outcome<NewObject> newObjectOf(const std::string& bucket, const std::string& key, const Pairs& headers);
+Outcome<u32> partNumberOf(const Request& request);
 // Objects have only the version "null", as in a bucket that has never had versioning.
 Outcome<> checkVersion(std::string_view id);
 

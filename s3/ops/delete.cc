@@ -15,7 +15,7 @@ struct Deletion {
 
 Outcome<Deletion> deletionOf(const Element& object) {
     Deletion deletion;
-    if (!object.child("Key")) return malformedXml("each Object needs a Key");
+    if (object.name != "Object" || !object.child("Key")) return malformedXml("it must list Objects, each with a Key");
     for (const Element& part : object.children) {
         if (part.name == "Key") deletion.key = part.text;
         else if (part.name == "VersionId") deletion.version = part.text;
@@ -44,22 +44,23 @@ Answer deleteObject(Call& call) {
 
 Answer deleteObjects(Call& call) {
     CO_TRY_OK(co_await call.tree.bucket(call.request.bucket));
-    CO_TRY(const auto document, co_await documentOf(call, "Delete"));
+    CO_TRY(auto document, co_await documentOf(call, "Delete"));
     if (!document) co_return malformedXml("it is empty");
     std::vector<Deletion> all;
     for (const Element& element : document->children)
-        if (element.name == "Object") { CO_TRY(all.emplace_back(), deletionOf(element)); }
+        if (element.name != "Quiet") { CO_TRY(all.emplace_back(), deletionOf(element)); }
     if (all.empty() || all.size() > kMostDeletions) co_return malformedXml("it must name 1 to 1,000 objects");
+    const bool quiet = document->textOf("Quiet") == "true";
+    document.reset(); // It takes many times its text.
 
     std::size_t next = 0;
     TaskGroup deleting;
     for (std::size_t n = 0; n < kDeletionsAtOnce; n++) deleting.spawn(deleteSome(call, all, next));
     co_await deleting.all();
 
-    const Element* const quiet = document->child("Quiet");
     Xml xml("DeleteResult");
     for (const Deletion& one : all) {
-        if (one.outcome && quiet && quiet->text == "true") continue;
+        if (one.outcome && quiet) continue;
         xml.open(one.outcome ? "Deleted" : "Error").add("Key", one.key);
         if (one.version) xml.add("VersionId", *one.version);
         if (!one.outcome) xml.add("Code", one.outcome.error().code()).add("Message", one.outcome.error().message);

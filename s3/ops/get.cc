@@ -1,5 +1,6 @@
-// GetObject and HeadObject.
+// GetObject, HeadObject and GetObjectAttributes.
 #include <fmt/format.h>
+#include <set>
 #include "s3/ops/call.h"
 #include "s3/protocol/text.h"
 
@@ -21,6 +22,7 @@ Outcome<Response> headersOf(const Request& request, const Object& object) {
     headers.set("ETag", object.seal.etag);
     headers.set("Last-Modified", httpDate(object.validators().modified));
     headers.set("Accept-Ranges", "bytes");
+    if (request.query.has("partNumber") && object.seal.etag.contains('-')) headers.set("x-amz-mp-parts-count", "1");
     if (!object.description.tags.empty()) headers.set("x-amz-tagging-count", std::to_string(object.description.tags.size()));
     return response;
 }
@@ -29,7 +31,8 @@ Outcome<Response> headersOf(const Request& request, const Object& object) {
 Outcome<std::optional<Range>> partOf(const Request& request, const Object& object) {
     if (!request.query.has("partNumber")) return rangeOf(request.headers, object.size(), object.validators());
     if (request.headers.has("range")) return Fault(Why::InvalidRequest, "A request cannot have both a Range and a partNumber.");
-    if (request.query.get("partNumber") != "1") return Fault(Why::InvalidPartNumber, "The object has only the part 1.");
+    TRY(const u32 number, partNumberOf(request));
+    if (number != 1) return Fault(Why::InvalidPartNumber, "The object has only the part 1.");
     return object.size() == 0 ? std::nullopt : std::optional(Range{0, object.size()});
 }
 
@@ -64,6 +67,29 @@ Answer getObject(Call& call) {
         CO_TRY_OK(co_await call.connection.write(std::move(pieces)));
         CO_TRY(pieces, co_await readObject(call.tree, object, range));
     }
+    co_return response;
+}
+
+Answer getObjectAttributes(Call& call) {
+    CO_TRY(const Object object, co_await openObject(call.tree, call.request.bucket, call.request.key));
+    const std::string names = call.request.headers.get("x-amz-object-attributes");
+    std::set<std::string_view> wanted;
+    for (const std::string_view name : splitAt(names, ',')) wanted.insert(withoutBlanks(name));
+    const Seal& seal = object.seal;
+    Xml xml("GetObjectAttributesResponse");
+    if (wanted.erase("ETag")) xml.add("ETag", seal.etag.substr(1, seal.etag.size() - 2));
+    if (wanted.erase("Checksum") && seal.checksum) {
+        xml.open("Checksum").add("Checksum" + seal.checksum->name(), base64Of(seal.checksum->digest));
+        xml.add("ChecksumType", seal.checksum->type()).close();
+    }
+    if (wanted.erase("ObjectParts") && seal.etag.contains('-')) xml.open("ObjectParts").add("PartsCount", 1).close();
+    if (wanted.erase("StorageClass")) xml.add("StorageClass", "STANDARD");
+    if (wanted.erase("ObjectSize")) xml.add("ObjectSize", object.size());
+    if (!wanted.empty())
+        co_return Fault(Why::InvalidArgument,
+                        "x-amz-object-attributes must name ETag, Checksum, ObjectParts, StorageClass or ObjectSize.");
+    Response response = xml.response();
+    response.headers.set("Last-Modified", httpDate(object.validators().modified));
     co_return response;
 }
 

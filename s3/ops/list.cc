@@ -20,7 +20,9 @@ struct Report {
             xml.open(versions ? "Version" : "Contents");
             addKey("Key", object.key);
             if (versions) xml.add("VersionId", "null").add("IsLatest", "true");
-            xml.add("LastModified", isoDate(object.attributes.mtime.value / kSecond)).add("ETag", object.etag);
+            xml.add("LastModified", isoDate(object.attributes.mtime.value / kSecond)).add("ETag", object.seal.etag);
+            if (const auto& sum = object.seal.checksum)
+                xml.add("ChecksumAlgorithm", sum->name()).add("ChecksumType", sum->type());
             xml.add("Size", object.attributes.size).add("StorageClass", "STANDARD");
             if (owners) call.addOwner(xml);
             xml.close();
@@ -81,6 +83,7 @@ Answer listObjectsV2(Call& call) {
 Answer listObjectVersions(Call& call) {
     const std::string marker = call.request.query.get("key-marker"), version = call.request.query.get("version-id-marker");
     if (!version.empty()) CO_TRY_OK(checkVersion(version));
+    if (!version.empty() && marker.empty()) co_return Fault(Why::InvalidArgument, "version-id-marker needs a key-marker.");
     CO_TRY(Report report, co_await reportOf(call, "ListVersionsResult", marker));
     report.addKey("KeyMarker", marker);
     report.xml.add("VersionIdMarker", version);

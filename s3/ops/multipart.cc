@@ -81,10 +81,10 @@ Answer createMultipartUpload(Call& call) {
 Answer completeMultipartUpload(Call& call) {
     const Request& request = call.request;
     CO_TRY(const NewObject object, newObjectOf(request.bucket, request.key, request.headers));
-    CO_TRY(const auto document, co_await documentOf(call, "CompleteMultipartUpload", false));
+    CO_TRY(auto document, co_await documentOf(call, "CompleteMultipartUpload", false));
+    auto listed = partsIn(std::exchange(document, {}).value_or(Element{})); // A document takes many times its text.
     CO_TRY(const UploadInfo upload, co_await uploadWithParts(call, 0, client::kMostParts));
-    if (!document) co_return malformedXml("it is empty");
-    CO_TRY(const auto named, partsIn(*document));
+    CO_TRY(const auto named, std::move(listed));
     CO_TRY(const Seal seal, co_await completeUpload(call.tree, upload, object, named, request.headers));
     Xml xml("CompleteMultipartUploadResult");
     xml.add("Location", call.connection.origin() + request.raw_path)

@@ -13,7 +13,7 @@ Fault wrongLength() { return {Why::IncompleteBody, "The body does not have as ma
 Task<Outcome<std::string>> textOf(Call& call, Payload& payload) {
     CO_TRY(const auto length,
            payload.begin(kMostXmlBytes, Fault(Why::MaxMessageLengthExceeded, "The XML of a request has at most 4 MiB.")));
-    CO_TRY_OK(co_await call.reserve(length.value_or(kMostXmlBytes)));
+    if (call.request.hasBody()) CO_TRY_OK(co_await call.reserve(length.value_or(kMostXmlBytes)));
     co_return co_await allOf(payload);
 }
 
@@ -62,9 +62,8 @@ Outcome<std::optional<u64>> Payload::begin(u64 most, const Fault& too_long) {
     if (!decoder_ && (request.headers.has("x-amz-trailer") || request.headers.has("x-amz-decoded-content-length")))
         return Fault(Why::InvalidRequest, "An aws-chunked body needs a header x-amz-content-sha256 that begins with STREAMING-.");
     length_ = decoder_ ? numberOf(request.headers.get("x-amz-decoded-content-length")) : request.length;
-    if (!request.hasBody() && !length_ && !decoder_) length_ = 0;
     if (length_.value_or(0) > most) return too_long;
-    most_ = length_.value_or(most);
+    most_ = length_.value_or(request.hasBody() ? most : 0);
     tooLong_ = length_ ? wrongLength() : too_long;
     sums_.want(Algorithm::kMd5);
     if (!claimed_.sha256.empty()) sums_.want(Algorithm::kSha256);

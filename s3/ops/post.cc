@@ -104,6 +104,7 @@ Response responseToForm(const Call& call, const Pairs& fields, const Seal& seal)
     const std::string result = queryText({{"bucket", request.bucket}, {"key", key}, {"etag", seal.etag}});
     response.headers.set("Location", next.empty() ? url : next + (next.contains('?') ? "&" : "?") + result);
     response.headers.set("ETag", seal.etag);
+    if (seal.checksum) seal.checksum->addTo(response.headers);
     return response;
 }
 

@@ -25,16 +25,12 @@ Answer storePayload(Call& call, Payload& payload) {
     CO_TRY(NewObject object, newObjectOf(call.request.bucket, call.request.key, call.request.headers));
     CO_TRY(const auto length, payload.begin(kLargestObject, tooLarge()));
     if (!length) co_return noLength();
+    CO_TRY(const auto wanted, checksumAskedFor(call.request.headers));
+    if (wanted) CO_TRY_OK(payload.want(wanted->algorithm));
     object.size = *length;
     Spool spool(call, payload, length);
     CO_TRY_OK(co_await storeObject(call.tree, object, spool));
     co_return responseWith(payload.seal());
-}
-
-Outcome<u32> partNumberOf(const Request& request) {
-    const u64 number = numberOf(request.query.get("partNumber")).value_or(0);
-    if (number < 1 || number > client::kMostParts) return Fault(Why::InvalidArgument, "partNumber must be 1 to 10000.");
-    return static_cast<u32>(number);
 }
 
 Task<Outcome<UploadInfo>> uploadOf(Call& call) {
@@ -133,6 +129,7 @@ Response resultOfCopy(const Seal& seal, Wall modified, std::string_view root = "
     xml.add("LastModified", isoDate(modified.value / kSecond)).add("ETag", seal.etag);
     const std::string name = seal.checksum ? "Checksum" + seal.checksum->name() : "";
     if (seal.checksum) xml.add(name, seal.checksum->text());
+    if (seal.checksum && root == "CopyObjectResult") xml.add("ChecksumType", seal.checksum->type());
     return xml.response();
 }
 
@@ -144,6 +141,12 @@ Outcome<NewObject> newObjectOf(const std::string& bucket, const std::string& key
     if (none_match.value_or("*") != "*")
         return Fault(Why::NotImplemented, "A write supports If-None-Match only with the value *.");
     return NewObject{bucket, key, std::move(description), 0, !none_match, headers.find("if-match")};
+}
+
+Outcome<u32> partNumberOf(const Request& request) {
+    const u64 number = numberOf(request.query.get("partNumber")).value_or(0);
+    if (number < 1 || number > client::kMostParts) return Fault(Why::InvalidArgument, "partNumber must be 1 to 10000.");
+    return static_cast<u32>(number);
 }
 
 Answer uploadPart(Call& call) {
@@ -183,9 +186,7 @@ Answer copyObject(Call& call) {
     CO_TRY(const Request source, sourceOf(request));
     CO_TRY(const bool new_headers, replaces(request, "x-amz-metadata-directive"));
     CO_TRY(const bool new_tags, replaces(request, "x-amz-tagging-directive"));
-    const auto algorithm = request.headers.find("x-amz-checksum-algorithm");
-    const auto checksum = Checksum::named("x-amz-checksum-" + lowered(algorithm.value_or("")));
-    if (algorithm && !checksum) co_return Fault(Why::NotImplemented, "The gateway does not know this x-amz-checksum-algorithm.");
+    CO_TRY(const auto checksum, checksumAskedFor(request.headers));
 
     CO_TRY(Object from, co_await openSource(call, source));
     if (!new_headers) object.description.headers = from.description.headers;
@@ -194,9 +195,12 @@ Answer copyObject(Call& call) {
     object.size = from.size();
     if (object.size > kLargestObject) co_return tooLarge();
 
-    if (source.bucket == request.bucket && source.key == request.key && object.replaces && !object.if_match && !checksum) {
-        if (!new_headers)
-            co_return Fault(Why::InvalidRequest, "A copy of an object onto itself needs x-amz-metadata-directive: REPLACE.");
+    const bool itself = source.bucket == request.bucket && source.key == request.key && !checksum;
+    if (itself && !new_headers)
+        co_return Fault(Why::InvalidRequest, "A copy of an object onto itself needs x-amz-metadata-directive: REPLACE.");
+    // The bytes can stay if only one attribute changes, and no other key shares it.
+    if (itself && object.replaces && !object.if_match && object.description.tags == from.description.tags &&
+        from.inode.attributes.nlink == 1) {
         CO_TRY_OK(co_await describeObject(call.tree, from, object.description));
         CO_TRY(const Attributes now,
                co_await call.tree.files.utimes(from.inode.attributes.inode, from.inode.attributes.atime, std::nullopt));

@@ -11,7 +11,7 @@ constexpr std::string_view kReadParameters = "versionId partNumber response-",
                            kReadHeaders = "if-match if-none-match if-modified-since if-unmodified-since x-amz-checksum-mode";
 // The first one that fits is chosen.
 constexpr Route kRoutes[] = {
-    {"ListBuckets", "GET", Scope::kService, "", listBuckets, "prefix max-buckets continuation-token"},
+    {"ListBuckets", "GET", Scope::kService, "", listBuckets, "prefix max-buckets continuation-token bucket-region"},
     {"GetBucketLocation", "GET", Scope::kBucket, "location", getBucketLocation},
     {"GetBucketVersioning", "GET", Scope::kBucket, "versioning", getBucketVersioning},
     {"GetBucketCors", "GET", Scope::kBucket, "cors", getBucketCors},
@@ -34,16 +34,18 @@ constexpr Route kRoutes[] = {
     {"CreateMultipartUpload", "POST", Scope::kObject, "uploads", createMultipartUpload, "",
      "x-amz-meta- x-amz-tagging x-amz-checksum-type"},
     {"UploadPartCopy", "PUT", Scope::kObject, "uploadId x-amz-copy-source", uploadPartCopy, "partNumber",
-     "x-amz-copy-source-if- x-amz-copy-source-range"},
+     "x-amz-copy-source-range"},
     {"UploadPart", "PUT", Scope::kObject, "uploadId", uploadPart, "partNumber"},
     {"CompleteMultipartUpload", "POST", Scope::kObject, "uploadId", completeMultipartUpload, "",
      "if-match if-none-match x-amz-checksum-type x-amz-mp-object-size"},
     {"AbortMultipartUpload", "DELETE", Scope::kObject, "uploadId", abortMultipartUpload},
     {"ListParts", "GET", Scope::kObject, "uploadId", listParts, "max-parts part-number-marker"},
+    {"GetObjectAttributes", "GET", Scope::kObject, "attributes", getObjectAttributes, "versionId",
+     "x-amz-object-attributes x-amz-max-parts"},
     {"GetObject", "GET", Scope::kObject, "", getObject, kReadParameters, kReadHeaders},
     {"HeadObject", "HEAD", Scope::kObject, "", getObject, kReadParameters, kReadHeaders},
     {"CopyObject", "PUT", Scope::kObject, "x-amz-copy-source", copyObject, "",
-     "if-match if-none-match x-amz-meta- x-amz-tagging x-amz-copy-source-if- x-amz-metadata-directive x-amz-tagging-directive"},
+     "if-match if-none-match x-amz-meta- x-amz-tagging x-amz-metadata-directive x-amz-tagging-directive"},
     {"PutObject", "PUT", Scope::kObject, "", putObject, "", "if-match if-none-match x-amz-meta- x-amz-tagging"},
     {"DeleteObject", "DELETE", Scope::kObject, "", deleteObject, "versionId", "if-match"},
 };
@@ -54,6 +56,9 @@ constexpr std::string_view kAlwaysKnown =
     "x-amz-checksum-algorithm "
     "x-amz-user-agent x-amz-api-version x-amz-te x-amz-request-payer x-amz-optional-object-attributes "
     "x-amz-bypass-governance-retention";
+constexpr std::string_view kOfCopies =
+    "x-amz-copy-source-if-match x-amz-copy-source-if-none-match x-amz-copy-source-if-modified-since "
+    "x-amz-copy-source-if-unmodified-since";
 // With these values, a header asks for what the gateway does anyway.
 constexpr std::pair<std::string_view, std::string_view> kKnownValues[] = {{"x-amz-acl", "private bucket-owner-full-control"},
                                                                           {"x-amz-storage-class", "standard"},
@@ -71,8 +76,10 @@ bool isUnderstood(const Route& route, std::string_view name, std::string_view va
         !isAmong(name, "if-match if-none-match if-modified-since if-unmodified-since content-range"))
         return true;
     const auto harmless = [&](const auto& known) { return known.first == name && isAmong(lowered(value), known.second); };
-    return isAmong(name, route.markers) || isAmong(name, route.headers) || isAmong(name, kAlwaysKnown) || Checksum::named(name) ||
-           std::ranges::any_of(kKnownValues, harmless);
+    const bool copies = isAmong("x-amz-copy-source", route.markers);
+    if (Checksum::named(name)) return !copies && route.run != createMultipartUpload;
+    return isAmong(name, route.markers) || isAmong(name, route.headers) || isAmong(name, kAlwaysKnown) ||
+           (copies && isAmong(name, kOfCopies)) || std::ranges::any_of(kKnownValues, harmless);
 }
 
 } // namespace

@@ -148,6 +148,20 @@ std::optional<Checksum> Checksum::parse(std::string_view header, std::string_vie
     return Checksum{checksum->algorithm, *digest};
 }
 
+Outcome<std::optional<Checksum>> checksumAskedFor(const Pairs& headers) {
+    const auto by_sdk = headers.find("x-amz-sdk-checksum-algorithm");
+    const auto name = by_sdk ? by_sdk : headers.find("x-amz-checksum-algorithm");
+    if (!name) return std::optional<Checksum>();
+    const auto asked = Checksum::named("x-amz-checksum-" + lowered(*name));
+    if (!asked) return Fault(Why::InvalidRequest, "The checksum algorithm must be CRC32, CRC32C, CRC64NVME, SHA1 or SHA256.");
+    TRY(const auto brought, checksumIn(headers));
+    if (by_sdk && !brought)
+        return Fault(Why::InvalidRequest, "x-amz-sdk-checksum-algorithm needs a checksum in a header or a trailer.");
+    if (brought && brought->algorithm != asked->algorithm)
+        return Fault(Why::BadDigest, "The request names " + asked->name() + ", but has a " + brought->name() + " checksum.");
+    return asked;
+}
+
 Outcome<Claimed> claimedBy(const Request& request, bool with_checksum) {
     Claimed claimed;
     if (const auto md5 = request.headers.find("content-md5")) {

@@ -51,5 +51,7 @@ struct Claimed {
     std::optional<Checksum> checksum;
 };
 Outcome<Claimed> claimedBy(const Request& request, bool with_checksum = true);
+// The kind of checksum that a new object is to get. It must agree with the checksum that the request brings.
+Outcome<std::optional<Checksum>> checksumAskedFor(const Pairs& headers);
 
 } // namespace skua::s3

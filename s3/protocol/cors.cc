@@ -52,7 +52,7 @@ Outcome<CorsRules> CorsRules::of(const Element& configuration) {
         TRY_OK(checkRule(rule));
     }
     if (all.value().size() > kMostDescribed)
-        return Fault(Why::InvalidRequest, "The CORS rules of a bucket have at most 3.5 KiB.");
+        return Fault(Why::InvalidRequest, "The CORS rules of a bucket have at most 3,900 bytes.");
     return all;
 }
 

@@ -80,7 +80,7 @@ Outcome<> Description::check() const {
         if (name.starts_with(kUserPrefix)) of_user += name.size() - kUserPrefix.size() + value.size();
     if (of_user <= kMostUserMetadata && headersValue().size() + tagsValue().size() <= kMostDescribed) return Ok{};
     return Fault(Why::MetadataTooLarge,
-                 "An object has at most 2 KiB of user metadata, and 3.5 KiB with its other headers and its tags.");
+                 "An object has at most 2 KiB of user metadata, and 3,900 bytes with its other headers and its tags.");
 }
 
 Description Description::stored(std::string_view headers_value, std::string_view tags_value) {

@@ -11,8 +11,8 @@ namespace skua::s3 {
 
 inline constexpr const char *kHeadersXattr = "user.s3.headers", *kTagsXattr = "user.s3.tags", *kKindXattr = "user.s3.kind",
                             *kCorsXattr = "user.s3.cors";
-// An inode has 4 KiB for attributes. The rest is for the ETag and an ACL.
-inline constexpr std::size_t kMostUserMetadata = 2048, kMostDescribed = 3584, kMostTags = 10;
+// An inode has 4 KiB for attributes. The rest is for the ETag. The largest set of ASCII tags has 3,859 bytes.
+inline constexpr std::size_t kMostUserMetadata = 2048, kMostDescribed = 3900, kMostTags = 10;
 
 struct Description {
     Pairs headers; // user metadata, Content-Type and the like

@@ -17,15 +17,16 @@ constexpr std::array kFaults{
 };
 
 // A change whose outcome is unknown must be 500: a client takes 4xx to mean that nothing has happened.
-Why whyOf(Code code) {
-    switch (code) {
+Why whyOf(const Error& error) {
+    switch (error.code) {
         case Code::NotFound: return Why::NoSuchKey;
         case Code::Denied:
         case Code::NotPermitted:
         case Code::ReadOnly: return Why::AccessDenied;
         case Code::IsDirectory:
         case Code::NotDirectory: return Why::KeyConflict;
-        case Code::NoSpace: return Why::InsufficientStorage;
+        case Code::NoSpace: // As in Linux, an inode that has no room for an attribute gives this code, too.
+            return error.detail.ends_with("4 KiB in all") ? Why::MetadataTooLarge : Why::InsufficientStorage;
         case Code::OverQuota: return Why::QuotaExceeded;
         case Code::TooLarge: return Why::EntityTooLarge;
         case Code::Busy:
@@ -39,7 +40,7 @@ Why whyOf(Code code) {
 
 } // namespace
 
-Fault::Fault(const Error& error) : why(whyOf(error.code)), message(error.message()) {}
+Fault::Fault(const Error& error) : why(whyOf(error)), message(error.message()) {}
 
 std::string_view Fault::code() const { return kFaults[static_cast<std::size_t>(why)].code; }
 int Fault::status() const { return kFaults[static_cast<std::size_t>(why)].status; }

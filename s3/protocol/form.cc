@@ -147,6 +147,7 @@ Outcome<FileSizes> checkPolicy(const Pairs& fields, const std::string& bucket, u
     const auto until = policy["expiration"].is_string() ? fromIsoDate(policy["expiration"].get<std::string>()) : std::nullopt;
     if (!until) return badPolicy("its expiration must be like 2030-01-31T12:00:00Z");
     if (*until <= now) return againstPolicy("the policy has expired");
+    if (fields.find("bucket").value_or(bucket) != bucket) return againstPolicy("the form names another bucket than its URL");
     PolicyCheck check{fields};
     check.fields.set("bucket", bucket);
     for (const auto& condition : policy["conditions"]) TRY_OK(check.apply(condition));

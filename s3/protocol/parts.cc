@@ -74,7 +74,12 @@ Outcome<Seal> sealOfParts(const std::vector<NamedPart>& named, const std::vector
         if (stored[n].size < kLeastPart && n + 1 < named.size())
             return Fault(Why::EntityTooSmall,
                          fmt::format("Part {} has less than 5 MiB, and is not the last one.", named[n].number));
-        if (wanted && wanted->parts != 0) wanted->digest += seal->checksum->digest;
+        const bool composite = wanted && wanted->parts != 0;
+        if (composite && named[n].number != n + 1)
+            return Fault(Why::InvalidPartOrder, "With a composite checksum, the parts must be numbered from 1 without gaps.");
+        if (composite && !claimed)
+            return Fault(Why::InvalidRequest, fmt::format("The list lacks the {} checksum of part {}.", wanted->name(), n + 1));
+        if (composite) wanted->digest += seal->checksum->digest;
         else if (wanted) wanted->digest = joinedCrc(wanted->algorithm, wanted->digest, seal->checksum->digest, stored[n].size);
     }
     if (wanted && wanted->parts != 0)
@@ -82,11 +87,12 @@ Outcome<Seal> sealOfParts(const std::vector<NamedPart>& named, const std::vector
     return Seal{etagOfParts(named), wanted};
 }
 
-Outcome<> checkWhole(const Pairs& headers, const Seal& seal, u64 size) {
-    if (const auto claimed = headers.find("x-amz-mp-object-size"); claimed && numberOf(*claimed) != size)
-        return Fault(Why::InvalidRequest, fmt::format("The parts have {} bytes, but x-amz-mp-object-size says otherwise.", size));
+Outcome<> checkWhole(const Pairs& headers, const Seal& seal, std::optional<u64> size) {
+    if (const auto claimed = headers.find("x-amz-mp-object-size"); claimed && size && numberOf(*claimed) != size)
+        return Fault(Why::InvalidRequest,
+                     fmt::format("The parts have {} bytes, but x-amz-mp-object-size says otherwise.", *size));
     if (const auto type = headers.find("x-amz-checksum-type"); type && seal.checksum && *type != seal.checksum->type())
-        return Fault(Why::InvalidRequest, "The upload was created with another x-amz-checksum-type.");
+        return Fault(Why::BadDigest, "The upload was created with another x-amz-checksum-type.");
     for (const auto& [name, value] : headers) {
         const auto claimed = Checksum::named(name);
         if (!claimed) continue;

@@ -26,6 +26,6 @@ struct StoredPart {
 Outcome<Seal> sealOfParts(const std::vector<NamedPart>& named, const std::vector<StoredPart>& stored,
                           std::optional<Checksum> wanted);
 // Checks what the headers of CompleteMultipartUpload say about the whole object.
-Outcome<> checkWhole(const Pairs& headers, const Seal& seal, u64 size);
+Outcome<> checkWhole(const Pairs& headers, const Seal& seal, std::optional<u64> size);
 
 } // namespace skua::s3

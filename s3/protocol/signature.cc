@@ -109,6 +109,7 @@ Outcome<Signature> Signature::of(Request& request, u64 now) {
     TRY(Signature signature, header ? inHeader(request, now) : inUrl(request, now));
     // The SDK for JavaScript signs a URL before there is a body, and so gives every URL the checksum of no bytes.
     std::erase(request.query, Pairs::value_type("x-amz-checksum-crc32", "AAAAAA=="));
+    std::erase(request.query, Pairs::value_type("x-amz-sdk-checksum-algorithm", "CRC32"));
     TRY_OK(takeHeadersFromQuery(request));
     return signature;
 }

@@ -89,8 +89,9 @@ const Element* Element::child(std::string_view wanted) const {
 }
 
 Outcome<Element> parseXml(std::string_view text, std::string_view root) {
-    if (static_cast<std::size_t>(std::ranges::count(text, '<')) > 2 * kMostXmlElements)
-        return malformedXml("it has too many elements");
+    std::size_t opened = 0;
+    for (std::size_t at = 1; at < text.size(); at++) opened += text[at - 1] == '<' && text[at] != '/';
+    if (opened > kMostXmlElements) return malformedXml("it has too many elements");
     if (hasNul(text)) return malformedXml("it has a character that does not exist");
     pugi::xml_document document;
     // A key may consist of blanks.

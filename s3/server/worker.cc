@@ -13,6 +13,17 @@ namespace {
 constexpr unsigned kHelpers = 2;
 constexpr std::size_t kMostVolumesForPreflight = 16;
 constexpr u64 kFinishWithin = 5 * kSecond, kSweepEvery = 5 * kSecond;
+constexpr u64 kUsualPage = 1u << 20;
+
+// A page of long keys has megabytes, and a slow client makes the gateway keep them.
+Task<Outcome<>> sendResponse(Call& call, Response response) {
+    if (const u64 size = response.body.size(); size > kUsualPage && call.request.method == "GET") {
+        if (!call.rooms.reading.tryTake(size))
+            co_return Fault(Why::SlowDown, "The gateway has no memory for such a large page. Please try again.");
+        call.memory += size;
+    }
+    co_return co_await call.connection.respond(std::move(response));
+}
 
 } // namespace
 
@@ -30,23 +41,26 @@ Task<Outcome<>> Worker::answerPreflight(Connection& connection) {
     const std::string origin = request.headers.get("origin"), method = request.headers.get("access-control-request-method");
     if (origin.empty() || method.empty())
         co_return Fault(Why::InvalidRequest, "A preflight needs the headers Origin and Access-Control-Request-Method.");
-    std::vector<net::KeyRow> keys = accounts_.keyOfEachVolume(kMostVolumesForPreflight + 1);
-    std::optional<Pairs> headers;
-    if (keys.size() > kMostVolumesForPreflight)
-        headers = Pairs{{"Access-Control-Allow-Origin", origin},
-                        {"Access-Control-Allow-Credentials", "true"},
-                        {"Access-Control-Allow-Methods", method},
-                        {"Access-Control-Allow-Headers", request.headers.get("access-control-request-headers")}};
+    Response response{200,
+                      {{"Access-Control-Allow-Origin", origin},
+                       {"Access-Control-Allow-Credentials", "true"},
+                       {"Access-Control-Allow-Methods", method},
+                       {"Access-Control-Allow-Headers", request.headers.get("access-control-request-headers")}}};
+    if (accounts_.keyOfEachVolume(kMostVolumesForPreflight + 1).size() <= kMostVolumesForPreflight) {
+        CO_TRY(response.headers, co_await corsHeadersOfAnyVolume(request));
+    }
+    co_return co_await connection.respond(response);
+}
+
+Task<Outcome<Pairs>> Worker::corsHeadersOfAnyVolume(const Request& request) {
     Fault refusal(Why::AccessForbidden, "No CORS rule of the bucket permits this request.");
-    for (; !headers && !keys.empty(); keys.pop_back()) {
+    for (auto keys = accounts_.keyOfEachVolume(kMostVolumesForPreflight); !keys.empty(); keys.pop_back()) {
         CO_TRY(const auto account, co_await accounts_.open(keys.back()));
         const auto permitted = co_await corsHeadersFor(account->tree, request);
-        if (permitted) headers = *permitted;
-        else if (permitted.error().status() >= 500) refusal = permitted.error();
+        if (permitted && *permitted) co_return **permitted;
+        if (!permitted && permitted.error().status() >= 500) refusal = permitted.error();
     }
-    if (!headers) co_return refusal;
-    const Response response{200, *headers};
-    co_return co_await connection.respond(response);
+    co_return refusal;
 }
 
 Task<Outcome<>> Worker::answer(Connection& connection, Served& served) {
@@ -58,11 +72,19 @@ Task<Outcome<>> Worker::answer(Connection& connection, Served& served) {
     }
     std::optional<FormDecoder> form;
     if (isForm(request)) { CO_TRY(form, co_await readFields(connection)); }
-    CO_TRY(const Signature signature,
-           form ? Signature::ofForm(form->fields()) : Signature::of(request, ring_.wall().value / kSecond));
-    CO_TRY(const Signer signer, co_await accounts_.signIn(signature));
-    served.key_name = signature.keyId();
-    if (request.headers.has("origin") && !request.bucket.empty()) {
+    const bool from_page = request.headers.has("origin") && !request.bucket.empty();
+    const auto signature = form ? Signature::ofForm(form->fields()) : Signature::of(request, ring_.wall().value / kSecond);
+    std::optional<Outcome<Signer>> signed_in;
+    if (signature) signed_in = co_await accounts_.signIn(*signature);
+    else signed_in = signature.error();
+    if (!*signed_in && from_page) { // Without these headers, a browser does not tell the page that its URL has expired.
+        const auto permitted = co_await corsHeadersOfAnyVolume(request);
+        if (permitted)
+            for (const auto& [name, value] : *permitted) connection.addHeader(name, value);
+    }
+    CO_TRY(const Signer signer, std::move(*signed_in));
+    served.key_name = signature->keyId();
+    if (from_page) {
         const auto permitted = co_await corsHeadersFor(signer.account->tree, request);
         if (permitted && *permitted)
             for (const auto& [name, value] : **permitted) connection.addHeader(name, value);
@@ -72,11 +94,11 @@ Task<Outcome<>> Worker::answer(Connection& connection, Served& served) {
     served.operation = form ? "PostObject" : route->name;
     Call call{request, connection, signer.account->tree, served.key_name, signer.chain, helpers_, rooms_};
     Answer running = form ? postObject(call, *form) : route->run(call);
-    const Outcome<Response> response = co_await std::move(running);
+    Outcome<Response> response = co_await std::move(running);
+    Outcome<> sent = response ? Outcome<>(Ok{}) : response.error();
+    if (response && !connection.responded()) sent = co_await sendResponse(call, std::move(*response));
     rooms_.reading.give(call.memory);
-    CO_TRY_OK(response);
-    if (!connection.responded()) CO_TRY_OK(co_await connection.respond(*response));
-    co_return Ok{};
+    co_return sent;
 }
 
 Task<> Worker::serve(int fd, std::string address) {

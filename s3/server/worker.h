@@ -31,6 +31,7 @@ public:
 private:
     Task<> serve(int fd, std::string address);
     Task<Outcome<>> answer(Connection& connection, Served& served);
+    Task<Outcome<Pairs>> corsHeadersOfAnyVolume(const Request& request);
     Task<Outcome<>> answerPreflight(Connection& connection);
     Task<> endIdleAccounts();
 

@@ -29,12 +29,25 @@ Task<Outcome<std::optional<UploadName>>> beginIn(Tree& tree, const NewObject& ob
     co_return std::optional(*begun);
 }
 
-Outcome<Seal> sealOfFinished(const Tree& tree, const UploadInfo& upload, const std::vector<NamedPart>& named) {
+Task<Outcome<u64>> countUploads(Tree& tree, std::string bucket, std::optional<u32> owner) {
+    const std::string any;
+    u64 count = 0;
+    for (std::optional after = UploadName{bucket, {}, {}, {}}; after;) {
+        CO_TRY(const auto page, co_await tree.uploads.list(*after, any, owner, kAbortedAtOnce));
+        count += page.uploads.size();
+        after = page.last;
+    }
+    co_return count;
+}
+
+Outcome<Seal> sealOfFinished(const Tree& tree, const UploadInfo& upload, const std::vector<NamedPart>& named,
+                             const Pairs& headers) {
     Attributes file;
     file.content = upload.name.content;
     file.generation = kFirstGeneration;
     const Seal seal = Seal::stored(upload.kept.xattr(kEtagXattr), tree.cluster(), file);
     if (upload.state != client::UploadState::kFinished || seal.etag != etagOfParts(named)) return noSuchUpload();
+    TRY_OK(checkWhole(headers, seal, std::nullopt)); // The ETags of the parts stand for the size.
     return seal;
 }
 
@@ -125,13 +138,13 @@ Task<Outcome<>> storePart(Tree& tree, UploadInfo upload, u32 number, u64 size, U
 }
 
 Task<Outcome<Seal>> completeUpload(Tree& tree, UploadInfo upload, NewObject object, std::vector<NamedPart> named, Pairs headers) {
-    if (upload.state == client::UploadState::kFinished) co_return sealOfFinished(tree, upload, named);
+    if (upload.state == client::UploadState::kFinished) co_return sealOfFinished(tree, upload, named, headers);
     const Outcome<Seal> joined = co_await joinParts(tree, upload, object, named, headers);
     if (joined || joined.error().status() >= 500) co_return joined;
     // Another gateway may have completed it meanwhile, for an earlier attempt of the same client.
     const auto now = co_await tree.uploads.get(upload.name, 0, 0);
     if (!now && now.code() != Code::NotFound) co_return now.error();
-    co_return now && now->state == client::UploadState::kFinished ? sealOfFinished(tree, *now, named) : joined;
+    co_return now && now->state == client::UploadState::kFinished ? sealOfFinished(tree, *now, named, headers) : joined;
 }
 
 Task<Outcome<>> abortUpload(Tree& tree, UploadName name) {
@@ -152,7 +165,12 @@ Task<Outcome<client::Uploads::Page>> listUploads(Tree& tree, UploadName after, s
     co_return page;
 }
 
-Task<Outcome<>> abortAllUploads(Tree& tree, std::string bucket) {
+Task<Outcome<bool>> abortAllUploads(Tree& tree, std::string bucket) {
+    if (tree.owner().uid != 0) {
+        CO_TRY(const u64 own, co_await countUploads(tree, bucket, tree.owner().uid));
+        CO_TRY(const u64 all, co_await countUploads(tree, bucket, std::nullopt));
+        if (all > own) co_return false;
+    }
     const std::string any;
     for (std::optional after = UploadName{bucket, {}, {}, {}}; after;) {
         CO_TRY(const auto page, co_await listUploads(tree, *after, any, kAbortedAtOnce));
@@ -162,7 +180,7 @@ Task<Outcome<>> abortAllUploads(Tree& tree, std::string bucket) {
         }
         after = page.last;
     }
-    co_return Ok{};
+    co_return true;
 }
 
 } // namespace skua::s3

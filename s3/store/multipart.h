@@ -26,7 +26,7 @@ Task<Outcome<Seal>> completeUpload(Tree& tree, UploadInfo upload, NewObject obje
 Task<Outcome<>> abortUpload(Tree& tree, UploadName name);
 
 Task<Outcome<client::Uploads::Page>> listUploads(Tree& tree, UploadName after, std::string prefix, u32 wanted);
-// Those that the key may abort.
-Task<Outcome<>> abortAllUploads(Tree& tree, std::string bucket);
+// False: some are other users', so it has aborted none.
+Task<Outcome<bool>> abortAllUploads(Tree& tree, std::string bucket);
 
 } // namespace skua::s3

@@ -83,7 +83,8 @@ Task<Outcome<>> removeObject(Tree& tree, std::string bucket, std::string key, st
         // Any directory becomes implicit, so that it goes with its last key.
         const bool directory = trail.whole && path.name.empty();
         const Described* const found = inodeAt(trail, path);
-        if (!found && (if_match || !directory)) co_return Ok{};
+        if (!found && if_match) co_return noSuchKey();
+        if (!found && !directory) co_return Ok{};
         if (if_match && !hasEtag(*if_match, sealOf(tree, *found).etag)) co_return conditionFailed();
         if (directory) {
             CO_TRY_OK(tree.needToRemove(trail.steps[trail.steps.size() - 2].dir, trail.last().attributes));

@@ -117,7 +117,7 @@ Task<Outcome<>> Walk::visit(Entry& entry) {
     if (entry.inode && isWanted(entry)) {
         const bool listed = !below || (page_.rolledUp(key) ? entry.has_key : page_.wants(key) && isObject(*entry.inode));
         if (listed && page_.add(key)) {
-            objects_.push_back({key, entry.inode->attributes, sealOf(tree_, *entry.inode).etag});
+            objects_.push_back({key, entry.inode->attributes, sealOf(tree_, *entry.inode)});
             if (below) objects_.back().attributes.size = 0;
         }
         if (page_.truncated()) co_return Ok{};

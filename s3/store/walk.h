@@ -4,6 +4,7 @@
 // A page that has looked into kMostDirectories ends early.
 #pragma once
 
+#include "s3/protocol/description.h"
 #include "s3/protocol/page.h"
 #include "s3/store/tree.h"
 
@@ -14,7 +15,7 @@ inline constexpr u32 kMostDirectories = 5000;
 struct ListedObject {
     std::string key;
     Attributes attributes;
-    std::string etag;
+    Seal seal;
 };
 struct Listed {
     Page page;

@@ -1,5 +1,6 @@
 // ListKeys and OrderDirectory: a depth-first walk in the order of shard/names/order.h, with bounded work.
 #include <algorithm>
+#include <unordered_map>
 #include "shard/names/inodes.h"
 #include "shard/names/order.h"
 #include "shard/ops/apply.h"
@@ -11,6 +12,32 @@ namespace {
 
 constexpr std::size_t kMostXattrNames = 8, kMostBytes = 1u << 20;
 constexpr std::size_t kMostRead = 16'384, kFirstNames = 64; // A walk may end in the first subdirectory, so it reads few at first.
+
+constexpr u64 kWidestGap = 16;          // between the ids of two neighbours, which bounds the rows that a scan reads in vain
+constexpr std::size_t kShortestRun = 8; // A scan costs as much as some lookups.
+
+// Files that were written in the order of their names have neighbouring ids. One scan reads such a run ten times as fast as a
+// lookup for each. The result lacks all other inodes.
+std::unordered_map<InodeId, Inode> readNeighbours(const Reading& r, std::span<const order::Name> names) {
+    std::vector<InodeId> ids;
+    for (const order::Name& name : names)
+        if (name.target.isFile() && isHere(r.config, name.target)) ids.push_back(name.target);
+    std::ranges::sort(ids);
+    std::unordered_map<InodeId, Inode> found;
+    for (auto first = ids.begin(); first != ids.end();) {
+        auto end =
+            std::adjacent_find(first, ids.end(), [](InodeId a, InodeId b) { return b.counter() - a.counter() > kWidestGap; });
+        if (end != ids.end()) ++end;
+        const std::span<const InodeId> run(std::exchange(first, end), end);
+        if (run.size() < kShortestRun) continue;
+        const auto take = [&](const InodeKey& key, const Inode& row) {
+            if (std::ranges::binary_search(run, key.inode)) found.emplace(key.inode, row);
+            return key.inode < run.back();
+        };
+        Inodes::scan(r.rows, Inodes::All{}, take, InodeKey{run.front()});
+    }
+    return found;
+}
 
 // A reply that is full ends with an entry that was not entered, so the sender always gets further.
 class KeyWalk {
@@ -26,9 +53,17 @@ public:
         for (std::size_t most = kFirstNames;; most = std::min(4 * most, room())) {
             const std::vector<order::Name> names = order::read(r_.rows, id, dir, next, most);
             read_ += indexed ? names.size() : dir.entries;
+            const auto beyond =
+                std::ranges::find_if(names, [&](const order::Name& name) { return !name.key.starts_with(prefix); });
+            auto neighbours =
+                readNeighbours(r_, std::span(names.begin(), beyond).first(std::min<std::size_t>(beyond - names.begin(), room())));
             for (const order::Name& name : names) {
                 if (!name.key.starts_with(prefix)) return true;
-                if (!visit(base + name.key, name.target, name.key == first ? from.substr(first.size()) : "")) return false;
+                std::optional<Inode> row;
+                if (auto read = neighbours.extract(name.target)) row = std::move(read.mapped());
+                else if (isHere(r_.config, name.target)) row = Inodes::get(r_.rows, {name.target});
+                if (!visit(base + name.key, name.target, std::move(row), name.key == first ? from.substr(first.size()) : ""))
+                    return false;
             }
             if (!indexed || names.size() < most) return true;
             next = names.back().key + '\0';
@@ -46,8 +81,7 @@ private:
         return (dir.mode & 0555) == 0555 && std::ranges::count(dir.xattrs, "system.posix_acl_access", &Xattr::name) == 0;
     }
 
-    bool visit(const std::string& key, InodeId target, const std::string& from) {
-        auto row = isHere(r_.config, target) ? Inodes::get(r_.rows, {target}) : std::nullopt;
+    bool visit(const std::string& key, InodeId target, std::optional<Inode> row, const std::string& from) {
         if (row && (leases::isLeased(r_.rows, *row) || (row->directory && row->directory->closed))) row.reset();
         KeyEntry& entry = reply.entries.emplace_back(KeyEntry{key, target, {}, false});
         bytes_ += key.size();

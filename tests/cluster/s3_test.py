@@ -53,6 +53,11 @@ def an_object_is_a_file_on_the_mount_and_the_reverse():
         c.skua("policy", "apply", "--full-speed", "/data")
         assert c.skua("versions", "/data/rewritten").stdout != b""
         assert s3.head_object(Bucket="data", Key="rewritten")["ETag"] == md5_tag(LARGE)
+        os.link(f"{point}/data/empty", f"{point}/data/twin")
+        s3.copy_object(Bucket="data", Key="twin", CopySource="data/twin", MetadataDirective="REPLACE", Metadata={"only": "here"})
+        assert [s3.head_object(Bucket="data", Key=name)["Metadata"] for name in ("empty", "twin")] == [{}, {"only": "here"}]
+        os.setxattr(f"{point}/data/written", "user.large", bytes(4000))
+        assert error_of(s3.put_object_tagging, Bucket="data", Key="written", Tagging={"TagSet": [{"Key": "k", "Value": "v" * 200}]}) == "MetadataTooLarge"
         os.chmod(f"{point}/data/a/b/small", 0o600)
         s3.put_object(Bucket="data", Key="a/b/small", Body=b"new")
         assert c.skua("ls", "-l", "/data/a/b/small").stdout.startswith(b"-rw-------")
@@ -80,7 +85,9 @@ def boto3_gets_the_answers_of_s3_over_https():
 def buckets(s3):
     for name in ("data", "other"):
         s3.create_bucket(Bucket=name, ACL="private")
-    assert error_of(s3.create_bucket, Bucket="data") == "BucketAlreadyOwnedByYou"
+    assert error_of(s3.create_bucket, Bucket="data") is None
+    assert error_of(s3.create_bucket, Bucket="data", CreateBucketConfiguration={"LocationConstraint": "eu-west-1"}) == "BucketAlreadyOwnedByYou"
+    assert [len(s3.list_buckets(BucketRegion=region)["Buckets"]) for region in ("us-east-1", "eu-west-1")] == [2, 0]
     assert error_of(s3.create_bucket, Bucket="No_Host") == "InvalidBucketName"
     assert error_of(s3.head_bucket, Bucket="none") == "404"
     assert error_of(s3.get_object, Bucket="none", Key="f") == "NoSuchBucket"
@@ -96,6 +103,10 @@ def reads(s3):
         sent = s3.put_object(**f, Body=LARGE, ChecksumAlgorithm=algorithm)[f"Checksum{algorithm}"]
         assert s3.head_object(**f, ChecksumMode="ENABLED")[f"Checksum{algorithm}"] == sent
         assert body_of(s3, "f") == LARGE
+        got = s3.get_object_attributes(**f, ObjectAttributes=["ETag", "Checksum", "ObjectSize"])
+        assert [got["ETag"], got["Checksum"][f"Checksum{algorithm}"], got["ObjectSize"]] == [md5_tag(LARGE).strip('"'), sent, len(LARGE)]
+        assert s3.list_objects_v2(Bucket="data")["Contents"][0]["ChecksumAlgorithm"] == [algorithm]
+    assert [error_of(s3.get_object, **f, PartNumber=n) for n in (0, 2)] == ["InvalidArgument", "InvalidPartNumber"]
     for wrong in ({"ContentMD5": base64.b64encode(bytes(16)).decode()}, {"ChecksumCRC64NVME": "AAAAAAAAAAA="}):
         assert error_of(s3.put_object, **f, Body=LARGE[1:], **wrong) == "BadDigest"
     assert error_of(s3.put_object, **f, IfNoneMatch="*") == "PreconditionFailed"
@@ -117,6 +128,7 @@ def descriptions(s3):
     assert [got[name] for name in ("ContentType", "ContentEncoding", "CacheControl", "Metadata", "TagCount")] == [
         "text/plain", "gzip", "no-cache", {"who": "a  b"}, 2]
     assert s3.get_object_tagging(**f)["TagSet"] == [{"Key": "a", "Value": "<"}, {"Key": "b", "Value": "2"}]
+    s3.put_object(Bucket="data", Key="tagged", ChecksumAlgorithm="SHA256", Tagging="&".join(f"{n:0128}={n:0256}" for n in range(10)))
     s3.put_object_tagging(**f, Tagging={"TagSet": [{"Key": "c", "Value": ""}]})
     assert error_of(s3.put_object_tagging, **f, Tagging={"TagSet": [{"Key": "c", "Value": ""}] * 2}) == "InvalidTag"
     assert error_of(s3.put_object, **f, Metadata={"long": "x" * 2048}) == "MetadataTooLarge"
@@ -142,6 +154,7 @@ def deletions(s3):
         s3.put_object(Bucket="other", Key=name)
     assert error_of(s3.delete_bucket, Bucket="other") == "BucketNotEmpty"
     assert error_of(s3.delete_object, Bucket="other", Key="to/copy", IfMatch="0") == "PreconditionFailed"
+    assert error_of(s3.delete_object, Bucket="other", Key="missing", IfMatch="*") == "NoSuchKey"
     pages = s3.get_paginator("list_object_versions").paginate(Bucket="other", PaginationConfig={"PageSize": 2})
     versions = [{"Key": one["Key"], "VersionId": one["VersionId"]} for page in pages for one in page["Versions"]]
     assert [one["Key"] for one in versions] == [" ", "to/", "to/copy"]

@@ -39,6 +39,12 @@ def multipart_uploads_get_the_answers_of_s3():
         user = client(gateway.url, s3_key(c, "user", "--squash", "1234:1234"))
         assert error_of(user.abort_multipart_upload, **begin(s3, "roots")) == "AccessDenied"
         assert "Uploads" not in user.list_multipart_uploads(Bucket="data")
+        c.skua("chmod", "777", "/")
+        user.create_bucket(Bucket="shared")
+        for each in (user, s3):
+            each.create_multipart_upload(Bucket="shared", Key="f")
+        assert error_of(user.delete_bucket, Bucket="shared") == "BucketNotEmpty"
+        assert len(s3.list_multipart_uploads(Bucket="shared")["Uploads"]) == 2
         c.skua("admin", "fsck")
         s3.delete_objects(Bucket="data", Delete={"Objects": [{"Key": key} for key in keys_in(s3)]})
         c.skua("ln", "-s", "nowhere", "/data/link")
@@ -87,9 +93,16 @@ def checksums(s3):
         upload = begin(s3, kind, ChecksumAlgorithm="CRC32", ChecksumType=kind)
         assert error_of(s3.upload_part, **upload, PartNumber=1, ChecksumAlgorithm="SHA1") == "InvalidRequest"
         whole = completing(upload, send(s3, upload, 1, PART), send(s3, upload, 2, LAST))
+        if kind == "COMPOSITE":
+            assert error_of(s3.complete_multipart_upload, **whole) == "InvalidRequest"
+            for part, data in zip(whole["MultipartUpload"]["Parts"], (PART, LAST)):
+                part["ChecksumCRC32"] = base64.b64encode(crc32(data)).decode()
+            assert error_of(s3.complete_multipart_upload, **completing(upload, part)) == "InvalidPartOrder"
         assert error_of(s3.complete_multipart_upload, **whole, ChecksumCRC32="AAAAAA==") == "BadDigest"
         assert error_of(s3.complete_multipart_upload, **whole, MpuObjectSize=1) == "InvalidRequest"
         s3.complete_multipart_upload(**whole, ChecksumCRC32=expected)
+        assert error_of(s3.complete_multipart_upload, **whole, ChecksumCRC32="AAAAAA==") == "BadDigest"
+        assert s3.head_object(Bucket="data", Key=kind, PartNumber=1)["PartsCount"] == 1
         got = s3.get_object(Bucket="data", Key=kind, ChecksumMode="ENABLED")
         assert [got["ChecksumCRC32"], got["ChecksumType"], got["Body"].read()] == [expected, kind, PART + LAST]
 
@@ -198,6 +211,8 @@ def a_web_page_uploads_with_a_form_as_far_as_its_policy_and_the_bucket_allow():
         assert ask(gateway, "OPTIONS", "/data/f", preflight).headers["Access-Control-Allow-Origin"] == "https://a.test"
         for name in preflight:
             assert ask(gateway, "OPTIONS", "/data/f", {**preflight, name: "GET"}).status == 403
+        unsigned = ask(gateway, "PUT", "/data/f", {"Origin": "https://a.test"})
+        assert (unsigned.status, unsigned.headers["Access-Control-Allow-Origin"]) == (403, "https://a.test")
 
         for version, data in (("s3", LAST), ("s3v4", PART)):
             signer = client(gateway.url, key, signature_version=version)
@@ -215,7 +230,8 @@ def a_web_page_uploads_with_a_form_as_far_as_its_policy_and_the_bucket_allow():
         assert [post(gateway, {**images, "Content-Type": kind}, b"x").status for kind in ("image/png", "image/png,text/html")] == [204, 403]
         assert post(gateway, s3.generate_presigned_post("data", "late", ExpiresIn=-1)["fields"], b"x").status == 403
         signer = client(gateway.url, key, signature_version="s3v4")     # It signs as the SDK for JavaScript does.
-        signer.meta.events.register("before-sign.s3", lambda request, **_: setattr(request, "url", request.url + "?x-amz-checksum-crc32=AAAAAA%3D%3D"))
+        added = "?x-amz-checksum-crc32=AAAAAA%3D%3D&x-amz-sdk-checksum-algorithm=CRC32"
+        signer.meta.events.register("before-sign.s3", lambda request, **_: setattr(request, "url", request.url + added))
         url = signer.generate_presigned_url("put_object", {"Bucket": "data", "Key": "script"})
         assert ask(gateway, "PUT", url.removeprefix(gateway.url), {}, b"x").status == 200
         s3.delete_bucket_cors(Bucket="data")

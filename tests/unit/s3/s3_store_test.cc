@@ -130,6 +130,23 @@ TEST_F(S3Store, ListingsEqualASortedModelAtEveryPageSize) {
     EXPECT_TRUE(put(tree, "aaaaaaaaa"));
 }
 
+TEST_F(S3Store, EachKeyIsListedWithItsOwnSizeInWhateverOrderTheyWereWritten) {
+    std::map<std::string, u64> sizes;
+    const auto add = [&](const std::string& key) { EXPECT_TRUE(put(tree, key, std::string(sizes[key] = sizes.size(), 'x'))); };
+    for (int n = 100; n < 200; n++) add(std::to_string(n % 3 == 0 ? n + 500 : n)); // two runs, whose inodes alternate
+    for (int n = 0; n < 100; n++) add(std::to_string(300 + n * 37 % 100));
+    add("151");
+    for (const u64 most : {9, 50, 1000}) {
+        std::map<std::string, u64> listed;
+        for (std::string after; listed.size() < sizes.size(); after = listed.rbegin()->first) {
+            const auto page = w.run(s3::listObjects(tree, "data", {"", "", after, most}));
+            ASSERT_FALSE(page->objects.empty());
+            for (const s3::ListedObject& object : page->objects) listed[object.key] = object.attributes.size;
+        }
+        EXPECT_EQ(listed, sizes);
+    }
+}
+
 TEST_F(S3Store, APageOfDirectoriesWithoutKeysEndsEarlyAndTheNextOneGoesOn) {
     for (u32 n = 0; n <= s3::kMostDirectories / 10; n++) { // Each costs a page ten directories.
         std::vector<std::string> path(11, "d");
