@@ -7,13 +7,14 @@
 #   make bench         figures with their bounds, into build/bench.json; make bench-record writes them to docs/
 #   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
 #   make scale         simulate 30,000 disks and 100,000 clients; RECORD=1 writes the figures to docs/
-#   make deps          install what is missing from Debian     make format, make lint
+#   make deps          install all that tests and checks need  make format, make lint
 #   make protocol     docs/protocol.md from the declarations
-#   make deb           a Debian package, build/skua_VERSION_ARCHITECTURE.deb
+#   make dist          an archive for any Linux, build/skua-VERSION-linux-ARCHITECTURE.tar.gz
+#   make deb           a Debian package of the same programs   make wheel       the Python package
 #   make install PREFIX=/usr/local DESTDIR=                    make uninstall, make clean, make help
 #
 # Variables: BUILD=release|debug, SAN=address,undefined or SAN=thread, CXX=clang++-19 or g++, V=1 to see commands,
-# JOIN= to compile each source by itself.
+# JOIN= to compile each source by itself, LINK=shared to use the libraries of the system, CROSS=arm64 to build for ARM64.
 BUILD ?= release
 SAN ?=
 V ?=
@@ -25,7 +26,7 @@ CXX := clang++-19
 endif
 PREFIX ?= /usr/local
 DESTDIR ?=
-FLAVOUR := $(BUILD)$(if $(SAN),-$(subst $(comma),-,$(SAN)))$(if $(findstring clang,$(CXX)),,-gcc)
+FLAVOUR := $(BUILD)$(if $(filter shared,$(LINK)),-shared)$(if $(CROSS),-$(CROSS))$(if $(SAN),-$(subst $(comma),-,$(SAN)))$(if $(findstring clang,$(CXX)),,-gcc)
 O ?= build/$(FLAVOUR)
 CCACHE := $(shell command -v ccache 2>/dev/null)
 # The same file in another clone is the same file to ccache: no path of the clone is part of what it compares.
@@ -37,8 +38,8 @@ MAKEFLAGS += -j$(shell awk -v cores=$$(nproc) '/^MemAvailable/ {fit = int($$2 / 
 endif
 
 VERSION := 0.1.0
-CPPFLAGS += -I. -DSKUA_VERSION='"$(VERSION)"' -D_FILE_OFFSET_BITS=64 -DSPDLOG_COMPILED_LIB -DSPDLOG_FMT_EXTERNAL
-CXXFLAGS += -std=c++23 -g1 -Wall -Wextra -Werror -MMD -MP
+CPPFLAGS += -I. -DSKUA_VERSION='"$(VERSION)"' -D_FILE_OFFSET_BITS=64
+CXXFLAGS += -std=c++23 -fPIC -g1 -Wall -Wextra -Werror -MMD -MP
 ifeq ($(BUILD),debug)
 CXXFLAGS += -O1 -fno-omit-frame-pointer -DSKUA_DEBUG
 else
@@ -56,22 +57,50 @@ CXXFLAGS += -Wno-maybe-uninitialized -Wno-missing-field-initializers -Wno-restri
 # It takes joined sources for headers, in which coroutines should not use local types.
 CXXFLAGS += -Wno-subobject-linkage
 endif
+ifeq ($(CROSS),arm64)
+FOR_OTHER := --sysroot=build/sysroot-arm64 $(if $(findstring clang,$(CXX)),--target=aarch64-linux-gnu)
+CXXFLAGS += $(FOR_OTHER)
+LDFLAGS += $(FOR_OTHER)
+else ifneq ($(CROSS),)
+$(error CROSS=$(CROSS) is not known; there is only CROSS=arm64)
+endif
+OWN_FLAGS := $(CXX) $(CXXFLAGS)
 CXXFLAGS += $(EXTRA)
 LDFLAGS += -Wl,--as-needed
-LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lssl -lcrypto -lspdlog -lfmt -lcpp-httplib -lpthread
+# Tests link the shared libraries. The programs carry theirs inside, so that they run on other distributions, too; they need
+# only the C library and ISA-L, which is installed beside them (docs/programs.md).
+LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lssl -lcrypto -lpthread
 LIBS := $(LIBS_CORE) $(if $(SAN),,-ljemalloc)
+LINK ?= $(if $(SAN),shared,static)
+ifeq ($(LINK),static)
+OLD_LIBC := $(O)/obj/tools/package/old_libc.o
+# A program must export none of their symbols but jemalloc's: ISA-L would call OpenSSL's gf_mul instead of its own.
+archivesOf = $(patsubst -l%,lib%.a,$(1))
+hidden = $(addprefix -Wl$(comma)--exclude-libs=,$(call archivesOf,$(filter-out -ljemalloc_pic,$(1))))
+static = $(call hidden,$(1) -lstdc++) -Wl,-Bstatic $(1) -Wl,-Bdynamic -lisal -static-libstdc++ -static-libgcc -Wl,--gc-sections
+carried = $(call static,$(1) -luring -lxxhash -lssl -lcrypto)
+# A security update of OpenSSL links the programs again. The archives themselves have the time of their release.
+UPDATED := $(O)/openssl-version
+programLibs = $(call carried,$(1) -lrocksdb -lgflags -lsnappy -lz -lbz2 -llz4 -lzstd -ljemalloc_pic) \
+    -Wl,-rpath,'$$ORIGIN/../lib/skua:$$ORIGIN/../../lib/skua'
+LIBS_libskua = $(call carried,) -Wl,-z,defs -Wl,-rpath,'$$ORIGIN/skua'
+else
+programLibs = $(1) $(LIBS)
+LIBS_libskua = $(LIBS_CORE)
+endif
 
 # --- what is built from what --------------------------------------------------------------------------
 # A program is its main file and the libraries of the folders it may know (tests/lint.py checks).
 sources = $(sort $(filter-out %/main.cc,$(shell find $(1) -name '*.cc')))
 $(foreach l,core raft registry shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
 LIB_cli    := $(call sources,client/cli)
-LIB_client := $(filter-out $(LIB_cli),$(call sources,client))
+LIB_api    := $(call sources,client/api)
+LIB_client := $(filter-out $(LIB_cli) $(LIB_api),$(call sources,client))
 LIB_s3protocol := $(call sources,s3/protocol)
 LIB_s3     := $(filter-out $(LIB_s3protocol),$(call sources,s3))
 LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
 LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
-LIBRARIES := core raft registry shard cdc blocks client cli fuse s3protocol s3
+LIBRARIES := core raft registry shard cdc blocks client api cli fuse s3protocol s3
 
 PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse skua-s3
 USES_skua          := cli client core
@@ -94,7 +123,7 @@ LIBS_skua-s3       := -lpugixml
 BINARIES := $(foreach p,$(PROGRAMS),$(if $(wildcard $(MAIN_$(p))),$(O)/$(p)))
 
 .DEFAULT_GOAL := all
-all: $(BINARIES) compile_commands.json
+all: $(BINARIES) libskua compile_commands.json
 
 objects = $(patsubst %.cc,$(O)/obj/%.o,$(1))
 ifneq ($(JOIN),)
@@ -107,7 +136,7 @@ $(JOINED)/units.mk: tools/join.py $(JOINED_SOURCES) $(sort $(dir $(JOINED_SOURCE
 # What a library is made of: a source that is gone is in none of them.
 unitList = $(JOINED)/$(1).list
 libraryObjects = $(patsubst %,$(O)/joined/%.o,$(UNITS_$(1)))
-$(O)/joined/%.o: $(JOINED)/%.cc | deps-quick
+$(O)/joined/%.o: $(JOINED)/%.cc $(O)/flags | deps-quick
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  CXX $*")
 	$(Q)$(CCACHE) $(CXX) $(CPPFLAGS) $(CXXFLAGS) -c $< -o $@
@@ -123,26 +152,41 @@ $(O)/lib%.a:
 	$(Q)rm -f $@ && ar rcs $@ $(filter %.o,$^)
 
 define program
-$(O)/$(1): $(call objects,$(MAIN_$(1))) $(foreach l,$(USES_$(1)),$(O)/lib$(l).a)
+$(O)/$(1): $(call objects,$(MAIN_$(1))) $(foreach l,$(USES_$(1)),$(O)/lib$(l).a) $(OLD_LIBC) $(UPDATED) Makefile
 	$(if $(V),,@echo "  LINK $$@")
-	$(Q)$(CXX) $(LDFLAGS) -o $$@ $$^ $(LIBS_$(1)) $(LIBS)
+	$(Q)$(CXX) $(LDFLAGS) -o $$@ $$(filter %.o %.a,$$^) $$(call programLibs,$(LIBS_$(1)))
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call program,$(p))))
 
-$(O)/obj/%.o: %.cc | deps-quick
+# Its threads may run until the process has ended. So it is never unloaded, and destroys nothing at exit (tools/package/no_exit.cc).
+libskua: $(O)/libskua.so.1
+$(O)/libskua.so.1: $(call libraryObjects,api) $(O)/obj/tools/package/no_exit.o $(OLD_LIBC) $(O)/libclient.a $(O)/libcore.a client/api/skua.map $(UPDATED) Makefile
+	$(if $(V),,@echo "  LINK $@")
+	$(Q)$(CXX) $(LDFLAGS) -shared -o $@ $(filter %.o %.a,$^) $(LIBS_libskua) \
+	    -Wl,-soname,$(@F),--version-script=client/api/skua.map,-z,nodelete,--wrap=__cxa_atexit
+	$(Q)ln -sf $(@F) $(O)/libskua.so
+
+# Objects that were compiled with other flags are compiled again.
+$(O)/flags: always
+	@mkdir -p $(@D) && echo '$(OWN_FLAGS)' | cmp -s - $@ || echo '$(OWN_FLAGS)' > $@
+$(O)/openssl-version: always | deps-quick
+	@mkdir -p $(@D) && dpkg-query -W libssl-dev | cmp -s - $@ || dpkg-query -W libssl-dev > $@
+$(O)/obj/%.o: %.cc $(O)/flags | deps-quick
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  CXX $<")
 	$(Q)$(CCACHE) $(CXX) $(CPPFLAGS) $(CXXFLAGS) -c $< -o $@
 
 ALL_SOURCES := $(foreach l,$(LIBRARIES),$(LIB_$(l))) $(wildcard $(foreach p,$(PROGRAMS),$(MAIN_$(p))))
-compile_commands.json: Makefile tools/compile_commands.py
+compile_commands.json: Makefile tools/compile_commands.py | deps-quick
 	@python3 tools/compile_commands.py '$(CXX) $(CPPFLAGS) $(filter-out -MMD -MP,$(CXXFLAGS))' > $@
 
 # --- what it needs from Debian -------------------------------------------------------------------------
 deps:
-	@tools/deps.sh
+	@tools/deps.sh build compile-tests lint test
 deps-quick:
-	@tools/deps.sh --quick
+	@tools/deps.sh build $(CROSS)
+deps-%: | deps-quick
+	@tools/deps.sh $*
 
 -include tests/tests.mk
 
@@ -157,17 +201,25 @@ uninstall:
 	tools/package/system.sh remove $(PREFIX) $(DESTDIR)
 	rm -f $(INSTALLED)/sbin/mount.fuse.skua $(INSTALLED)/sbin/umount.fuse.skua $(addprefix $(INSTALLED)/lib/systemd/system/,umount-skua.service multi-user.target.wants/umount-skua.service)
 	rm -f $(INSTALLED)/bin/skua $(INSTALLED)/share/man/man1/skua.1 $(INSTALLED)/share/man/man1/skua-*.1 $(INSTALLED)/share/man/man8/skua-*.8 $(INSTALLED)/share/bash-completion/completions/skua
-	rm -rf $(INSTALLED)/libexec/skua $(INSTALLED)/share/doc/skua $(INSTALLED)/share/skua
+	rm -rf $(INSTALLED)/libexec/skua $(INSTALLED)/share/doc/skua $(INSTALLED)/share/skua $(INSTALLED)/lib/skua
+	rm -f $(INSTALLED)/include/skua.h $(addprefix $(INSTALLED)/lib/,libskua.so libskua.so.1 pkgconfig/skua.pc)
+ifneq ($(and $(filter dist wheel deb,$(MAKECMDGOALS)),$(CROSS)$(filter shared,$(LINK))),)
+$(error packages are made without LINK=shared, SAN and CROSS)
+endif
+dist: all
+	@tools/package/dist.sh $(O) $(VERSION) build
+wheel: libskua | deps-wheel
+	@SKUA_BUILD=$(abspath $(O)) /usr/bin/python3 -m pip wheel --quiet --no-deps --wheel-dir build . && ls build/skuafs-$(VERSION)-*.whl
 deb: all
 	@tools/package/deb.sh $(O) $(VERSION) build
 
-format:
+format: | deps-lint
 	clang-format-19 -i $(shell git ls-files '*.cc' '*.h')
 help:
 	@sed -n 's/^#   //p' Makefile
 clean:
 	rm -rf build compile_commands.json
 
-.PHONY: all deps deps-quick install uninstall deb format help clean
+.PHONY: always all libskua deps deps-quick install uninstall dist wheel deb format help clean
 .SECONDARY:
 -include $(shell find $(O)/obj $(O)/joined -name '*.d' 2>/dev/null)

@@ -1,5 +1,6 @@
 #include "fuse/control.h"
 
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -44,13 +45,15 @@ Control::Control(Ring& ring, Mount& mount, const Session& session) : ring_(ring)
 }
 
 Task<> Control::serve() {
+    const int polled = ::fcntl(listener_, F_DUPFD_CLOEXEC, 0); // stopListening() closes the other one during a poll
     while (listener_ >= 0) {
-        Operation ready = ring_.poll(listener_, POLLIN, kLongestPoll);
+        Operation ready = ring_.poll(polled, POLLIN, kLongestPoll);
         (void)co_await ready;
         acceptAll();
         auto pause = ended_.wait(ring_, kBetweenAccepts);
         (void)co_await pause;
     }
+    if (polled >= 0) ::close(polled);
     co_await answering_.all();
     co_return Ok{};
 }

@@ -15,7 +15,7 @@ ROLES = {"registry", "shard", "cdc", "blocks"}
 MAY = dict(CORE, raft=ALL_CORE, registry=ALL_CORE | {"raft"}, shard=ALL_CORE | {"raft"}, cdc=ALL_CORE | {"raft"}, blocks=set(ALL_CORE),
            client=set(ALL_CORE), **{"client/cli": ALL_CORE | {"client"}, "fuse": ALL_CORE | {"client"}, "s3": ALL_CORE | {"client"}})
 WITHOUT_DESTRUCTOR = {"InodeId", "Protocols", "RenameFlags"}
-CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "mounts", "admin", "cli")      # each uses only those before it
+CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "mounts", "admin", "api", "cli")      # each uses only those before it
 MAX_LINES, MAX_MESSAGES = 700, 1000       # a messages.h is a list of declarations, read by looking up
 
 
@@ -54,7 +54,7 @@ def check_client_layers(path, text, complain):
 
 
 def check_wire_types(path, text, complain):
-    if not path.startswith(("fuse/", "s3/", "client/cli/")):
+    if not path.startswith(("fuse/", "s3/", "client/cli/", "client/api/")):
         return
     for m in re.finditer(r"\b(shard|cdc)::", blanked(text)):
         complain(m.start(), f"a front end may not use {m[0]}; use the client library")

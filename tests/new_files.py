@@ -23,7 +23,7 @@ bugprone-move-forwarding-reference bugprone-copy-constructor-init bugprone-share
 cppcoreguidelines-avoid-capturing-lambda-coroutines""".split()
 RUFF = "F,E9,PLE,W605,B006,B015,B018,B020"    # names, syntax, and what is never meant
 OWN_TOOLS = f"{ROOT}/build/tools/bin"    # from pip: Debian 12 has no ruff
-FLAGS = ["-std=c++23", "-I.", '-DSKUA_VERSION="0"', "-D_FILE_OFFSET_BITS=64", "-DSPDLOG_COMPILED_LIB", "-DSPDLOG_FMT_EXTERNAL"]
+FLAGS = ["-std=c++23", "-I.", '-DSKUA_VERSION="0"', "-D_FILE_OFFSET_BITS=64"]
 
 
 def git(*command):

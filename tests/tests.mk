@@ -20,11 +20,12 @@ TOOLS := $(patsubst tests/tools/%.cc,$(O)/tests/%,$(wildcard tests/tools/*.cc))
 SCALE := $(O)/tests/skua-scale
 ALL_LIBS := $(foreach l,s3 s3protocol fuse cli client blocks shard cdc registry raft core,$(O)/lib$(l).a)
 SUITES ?=
+$(call objects,$(shell find tests -name '*.cc')): | deps-compile-tests
 
 $(UNIT_TESTS): $(TEST_SUPPORT) $(ALL_LIBS)
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) $(TEST_SUPPORT) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group -lfuse3 -lpugixml -lgtest -lgtest_main $(LIBS)
+	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) $(TEST_SUPPORT) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group -lfuse3 -lpugixml -lcpp-httplib -lgtest -lgtest_main $(LIBS)
 $(O)/tests/skua-sim: $(call libraryObjects,sim) $(filter-out %/libs3.a %/libs3protocol.a %/libfuse.a %/libcli.a,$(ALL_LIBS))
 	@mkdir -p $(@D)
 	$(if $(V),,@echo "  LINK $@")
@@ -57,8 +58,7 @@ endif
 test-binaries: all $(UNIT_TESTS) $(SIM) $(SCALE) $(TOOLS)
 
 # Programs that only tests use. `make` alone does not install them.
-test-tools: deps-quick
-	@tools/deps.sh
+test-tools: deps
 
 # Each suite may be run alone: make test SUITES=unit,cluster
 test: test-tools test-binaries $(if $(SAN),,fuzz-binaries)
@@ -67,7 +67,7 @@ test: test-tools test-binaries $(if $(SAN),,fuzz-binaries)
 WITH_OTHERS := mutations upgrade
 USUAL := $(if $(SUITES),$(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES))),all)
 test-long: test-tools all $(if $(USUAL),test-binaries fuzz-binaries)
-	@tools/deps.sh --long
+	@tools/deps.sh compile-tests test long
 	@python3 tests/run.py --build $(O) --long $(if $(SUITES),--suites "$(SUITES)")
 ifneq ($(USUAL),)
 	+@$(MAKE) --no-print-directory SAN=address,undefined test
@@ -84,10 +84,10 @@ demo: all
 	@tools/demo.sh
 BENCH_TOOLS := $(SIM) $(O)/tests/many_keys $(O)/tests/apply_measure
 bench: all $(BENCH_TOOLS)
-	@tools/deps.sh --long
+	@tools/deps.sh compile-tests test long
 	@python3 tests/bench/bench.py --build $(O)
 bench-record: all $(BENCH_TOOLS)
-	@tools/deps.sh --long
+	@tools/deps.sh compile-tests test long
 	@python3 tests/bench/bench.py --build $(O) --record
 bench-rig: all
 	@python3 tests/rig/bench.py --build $(O) $(if $(RECORD),--record) $(PARTS)
@@ -95,7 +95,7 @@ scale: $(SCALE)
 	@python3 tests/scale/scale.py --build $(O) $(if $(RECORD),--record)
 protocol: $(O)/tests/protocol
 	$(O)/tests/protocol > docs/protocol.md
-lint:
+lint: | deps-lint
 	@python3 tests/lint.py
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')
 	@python3 tests/new_files.py

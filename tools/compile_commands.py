@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Prints compile_commands.json for every source that git knows (or would know)."""
-import json, os, subprocess, sys
+"""Prints compile_commands.json for every source."""
+import glob, json, os, sys
 
 command = sys.argv[1]
-files = subprocess.run(["git", "ls-files", "--cached", "--others", "--exclude-standard", "*.cc"], capture_output=True, text=True).stdout.split()
+files = [f for top in glob.glob("*/") if top != "build/" for f in glob.glob(f"{top}**/*.cc", recursive=True)]
 json.dump([{"directory": os.getcwd(), "file": f, "command": f"{command} -c {f}"} for f in sorted(files)], sys.stdout, indent=1)

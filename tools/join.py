@@ -9,7 +9,8 @@ It writes OUT/NAME-N.cc, OUT/NAME.list (what is in them) and OUT/units.mk (UNITS
 Files of one unit share their unnamed namespaces. Two files are joined only if neither uses a name that the other one defines
 there; what this reading of the text overlooks is a compiler error, and is mended by another name. A file that includes the
 kernel's headers stays alone, since those define again what the C library defines. So does one that includes RocksDB's:
-clients use the rest of core/, and would take twice as long to start if they had to load that library.
+clients use the rest of core/, and would take twice as long to start if they had to load that library. And so does one
+that configures a library by a macro.
 """
 
 import os
@@ -95,7 +96,7 @@ def joined(files: list[str]) -> list[Unit]:
             text = f.read()
         code = blanked(text)
         names, words, lines = names_of(code), set(UNIT_TOKENS.findall(code)), text.count("\n")
-        if re.search(r"^#include (<linux/|.*rocksdb)", text, re.MULTILINE) or path in ALONE:
+        if re.search(r"^#include (<linux/|.*rocksdb|.*-inl)|^#define (SPDLOG|XXH)_", text, re.MULTILINE) or path in ALONE:
             lines = MOST_LINES
         unit = next((u for u in units if u.takes(lines, names, words)), None)
         if unit is None:

@@ -126,7 +126,7 @@ struct Sources {
     u64 usable = 0, doubtful = 0, last = 0; // last: said to be bad; better than nothing, sums tell
     std::vector<u64> finish_ns;             // by block: how long a new request would take
 };
-Sources sourcesOf(Client& client, const SpanRecord& span, u64 bytes, u64 ticket) {
+Sources sourcesOf(Client& client, const SpanRecord& span, u64 bytes, u64 ticket, u64 among = ~u64{0}) {
     Transfers& transfers = client.services.transfers();
     const Load& load = transfers.load(Way::kRead);
     const Monotonic now = client.clock.now();
@@ -134,7 +134,7 @@ Sources sourcesOf(Client& client, const SpanRecord& span, u64 bytes, u64 ticket)
     s.finish_ns.resize(span.blocks.size());
     for (u32 i = 0; i < span.blocks.size(); i++) {
         const BlockRef& ref = span.blocks[i];
-        if (ref.service.value == 0) continue;
+        if (ref.service.value == 0 || !(among & 1ull << i)) continue;
         if (ref.bad) s.last |= 1ull << i;
         else if (client.services.doubtful(ref.service) || transfers.quiet(ref.service)) s.doubtful |= 1ull << i;
         else s.usable |= 1ull << i;
@@ -254,8 +254,11 @@ bool tooFewLeft(Client& client, const SpanRecord& span, bool (Services::*gone)(B
 
 u64 blocksFor(Client& client, const Row& row, u64 bytes) {
     if (row.span.blocks.size() > 64) return 0;
-    const Sources sources = sourcesOf(client, row.span, bytes, Load::kLastTicket);
     const u64 margin = client.services.transfers().window(Way::kRead) == 0 ? kLocalMargin : kMargin;
+    // Most small reads find their one disk ready, and need not look at the others.
+    const Sources wanted = sourcesOf(client, row.span, bytes, Load::kLastTicket, row.want);
+    if (wanted.usable == row.want && lastOf(row.want, wanted.finish_ns) <= margin) return row.want;
+    const Sources sources = sourcesOf(client, row.span, bytes, Load::kLastTicket);
     return chooseBlocks({row.span.geometry.data, row.want, sources.usable, sources.finish_ns, margin});
 }
 

@@ -215,17 +215,17 @@ std::string Services::describe(BlockServiceId service) {
 bool Services::doubtful(BlockServiceId service) {
     const Service* s = cluster_.service(service);
     if (!s || s->address.text.empty()) return true;
-    const u64 now = clock_.now().value;
+    const bool down = !s->up || s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
     auto found = health_.find(service.value);
     if (found != health_.end()) {
         Health& h = found->second;
         if (h.failures != 0) {
-            if (now >= h.probe_at.value) startProbe(service, h);
+            if (clock_.now().value >= h.probe_at.value) startProbe(service, h);
             return true;
         }
-        if (h.answered.value != 0 && now - h.answered.value < kTrustAnswer) return false;
+        if (down && h.answered.value != 0 && clock_.now().value - h.answered.value < kTrustAnswer) return false;
     }
-    return !s->up || s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
+    return down;
 }
 
 const std::vector<Candidate>& Services::candidates() {

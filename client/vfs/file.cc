@@ -33,6 +33,7 @@ Task<Result<>> openNow(Vfs& vfs, Call& call, NodePtr node, int flags, bool& keep
         CO_TRY_OK(co_await checkLocks(vfs, node, user));
         co_await acquireToDiscard(node);
         Locked locked(node);
+        if (call.gone()) co_return Error(Code::Busy, "the call was interrupted");
         vfs.space.release(*node, 0);
         content->truncate(0, vfs.now());
         vfs.attributes.changedHere(node);

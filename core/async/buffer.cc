@@ -1,9 +1,11 @@
 #include "core/async/buffer.h"
 
+#include <pthread.h>
 #include <sys/mman.h>
 #include <algorithm>
 #include <cstdlib>
 #include <mutex>
+#include <set>
 #include <vector>
 
 namespace skua {
@@ -11,6 +13,30 @@ namespace skua {
 namespace {
 constexpr std::size_t kAlign = 4096, kHuge = 2u << 20;
 constexpr std::size_t roundUp(std::size_t n, std::size_t to) { return (n + to - 1) / to * to; }
+
+// A pool that another thread has locked during fork() would stay locked in the child. So fork() takes the locks of all pools.
+struct PoolLocks {
+    std::mutex lock;
+    std::set<std::mutex*> all; // guarded by lock
+};
+PoolLocks& poolLocks() {
+    static auto* const only = new PoolLocks;
+    return *only;
+}
+
+void lockPools() {
+    poolLocks().lock.lock();
+    for (std::mutex* one : poolLocks().all) one->lock();
+}
+
+void unlockPools() {
+    for (std::mutex* one : poolLocks().all) one->unlock();
+    poolLocks().lock.unlock();
+}
+
+// Handlers that are registered later run before this one, and may wait for threads that still need buffers.
+[[gnu::constructor]] void lockPoolsAtFork() { pthread_atfork(lockPools, unlockPools, unlockPools); }
+
 } // namespace
 
 Buffer Buffer::allocate(std::size_t size) {
@@ -33,9 +59,14 @@ struct BufferPool::Shared {
     std::size_t made = 0;                             // guarded by lock
     std::vector<std::pair<void*, std::size_t>> slabs; // guarded by lock
 
-    Shared(std::size_t s, std::size_t k) : size(s), step(roundUp(std::max<std::size_t>(s, 1), kAlign)), keep(k) {}
+    Shared(std::size_t s, std::size_t k) : size(s), step(roundUp(std::max<std::size_t>(s, 1), kAlign)), keep(k) {
+        const std::lock_guard hold(poolLocks().lock);
+        poolLocks().all.insert(&lock);
+    }
     ~Shared() {
         for (auto [at, bytes] : slabs) munmap(at, bytes);
+        const std::lock_guard hold(poolLocks().lock);
+        poolLocks().all.erase(&lock);
     }
 
     // One or more buffers in whole huge pages. Under `lock`.

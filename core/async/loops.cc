@@ -41,6 +41,8 @@ private:
         pthread_setname_np(pthread_self(), name_.c_str());
         const auto ring = Ring::make(options_);
         if (!ring) return started_.set_value(Error(Code::Unavailable, ring.error().detail));
+        if (options_.io_uring && !(*ring)->hasIoUring())
+            return started_.set_value(Error(Code::Unavailable, "the kernel refuses another io_uring; raise `ulimit -l`"));
         ring_ = ring->get();
         started_.set_value(Ok{});
         ring_->runUntil(leaving_);
@@ -63,8 +65,10 @@ Loops::Loops(Ring& main, unsigned count, std::string name, RingOptions options)
 Loops::~Loops() = default;
 
 Result<> Loops::start() {
+    RingOptions options = options_;
+    options.io_uring = main_.hasIoUring(); // A job must find on any loop what it finds on the main one.
     for (unsigned left = std::exchange(toStart_, 0); left > 0; left--) {
-        auto loop = std::make_unique<Loop>(name_, options_);
+        auto loop = std::make_unique<Loop>(name_, options);
         if (const auto started = loop->start(); !started) {
             log::warn("fewer event loops than wanted started={} missing={} why=\"{}\"", loops_.size(), left,
                       started.error().detail);

@@ -8,7 +8,12 @@ namespace skua {
 Offload::Offload(Ring& ring, unsigned threads, std::string name) : ring_(ring) {
     name.resize(std::min<std::size_t>(name.size(), 15));
     for (unsigned i = 0; i < threads; i++) {
-        threads_.emplace_back([this] { work(); });
+        try {
+            threads_.emplace_back([this] { work(); });
+        } catch (const std::system_error&) {
+            if (threads_.empty()) throw;
+            break; // Fewer threads do the same work.
+        }
         pthread_setname_np(threads_.back().native_handle(), name.c_str());
     }
 }

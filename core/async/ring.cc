@@ -8,6 +8,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
+#include "core/async/poller.h"
+#include "core/base/log.h"
 
 namespace skua {
 
@@ -116,24 +118,21 @@ void DurableWrite::await_suspend(std::coroutine_handle<> h) noexcept {
     io_uring_sqe_set_data(e, static_cast<Completion*>(&sync_));
 }
 
+Ring::Ring(RingOptions options) : options_(options) {}
+
 Result<std::unique_ptr<Ring>> Ring::make(RingOptions options) {
     std::unique_ptr<Ring> ring(new Ring(options));
     io_uring_params p{};
     p.flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN | IORING_SETUP_TASKRUN_FLAG | IORING_SETUP_CQSIZE;
     p.cq_entries = options.entries * 4;
     if (options.sqe128) p.flags |= IORING_SETUP_SQE128;
-    const int r = io_uring_queue_init_params(options.entries, &ring->ring_, &p);
-    if (r == -EPERM || r == -EACCES)
-        return Error(Code::NotPermitted,
-                     "io_uring is refused: the container's seccomp profile forbids io_uring: "
-                     "--security-opt seccomp=unconfined (or sysctl kernel.io_uring_disabled=0)");
-    if (r == -ENOSYS || r == -EINVAL)
-        return Error(Code::NotSupported,
-                     "io_uring: this kernel is too old or hides it; Linux 6.1 or later is needed "
-                     "(in a container: --security-opt seccomp=unconfined)");
-    if (r == -ENOMEM) return Error(Code::NoSpace, "io_uring: no memory for a ring; raise the memlock limit (ulimit -l)");
-    if (r < 0) return kernelError(r, "io_uring_setup");
-    ring->open_ = true;
+    const char* const wish = std::getenv("SKUA_IO_URING");
+    const bool wanted = options.io_uring && !(wish && std::string_view(wish) == "0");
+    // A seccomp profile, a sysctl, a low memlock limit and a kernel before 6.1 each refuse in their own way.
+    const int refused = wanted ? -io_uring_queue_init_params(options.entries, &ring->ring_, &p) : 0;
+    if (refused != 0) log::info("the kernel refuses io_uring, so epoll is used why=\"{}\"", std::strerror(refused));
+    ring->open_ = wanted && refused == 0;
+    if (!ring->open_) { TRY(ring->poller_, Poller::make()); }
     ring->bellFd_ = eventfd(0, EFD_CLOEXEC);
     if (ring->bellFd_ < 0) return kernelError(-errno, "eventfd");
     ring->listen();
@@ -150,14 +149,16 @@ std::unique_ptr<Ring> Ring::makeOrExit(RingOptions options) {
 }
 
 Ring::~Ring() {
-    if (!open_) return;
     // The kernel may still write into the buffers of abandoned frames: take that back first.
-    io_uring_sync_cancel_reg all{};
-    all.fd = -1;
-    all.flags = IORING_ASYNC_CANCEL_ANY | IORING_ASYNC_CANCEL_ALL;
-    all.timeout = {.tv_sec = 1, .tv_nsec = 0};
-    io_uring_register_sync_cancel(&ring_, &all);
-    io_uring_queue_exit(&ring_);
+    if (open_) {
+        io_uring_sync_cancel_reg all{};
+        all.fd = -1;
+        all.flags = IORING_ASYNC_CANCEL_ANY | IORING_ASYNC_CANCEL_ALL;
+        all.timeout = {.tv_sec = 1, .tv_nsec = 0};
+        io_uring_register_sync_cancel(&ring_, &all);
+        io_uring_queue_exit(&ring_);
+    }
+    poller_.reset();
     if (bellFd_ >= 0) ::close(bellFd_);
     ReadyQueue::queue.clear(); // of this thread's only ring
 }
@@ -244,7 +245,10 @@ void Ring::cancelNow(int fd) {
 Monotonic Ring::now() { return {readClock(CLOCK_BOOTTIME)}; }
 Wall Ring::wall() { return {readClock(CLOCK_REALTIME)}; }
 
+io_uring_sqe* Ring::freeEntry() { return poller_ ? poller_->entry() : io_uring_get_sqe(&ring_); }
+
 io_uring_sqe* Ring::entry(unsigned n_together) {
+    if (poller_) return poller_->entry();
     while (io_uring_sq_space_left(&ring_) < n_together) {
         const int r = io_uring_submit(&ring_);
         CHECK(r >= 0 || r == -EINTR || r == -EAGAIN || r == -EBUSY);
@@ -307,6 +311,11 @@ void Ring::submit(bool wait) {
     }
     if (!soon_.empty() || !ReadyQueue::empty()) wait = false;
 
+    if (poller_) {
+        const u64 until = !wait ? 0 : timers_.empty() ? Poller::kNever : at(**timers_.begin()).value;
+        stats_.sleeps += poller_->run(until);
+        return;
+    }
     const bool kernel_has_work = io_uring_smp_load_acquire(ring_.sq.kflags) & (IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW);
     if (!wait || io_uring_cq_ready(&ring_) > 0) {
         if (io_uring_sq_ready(&ring_) > 0) (void)io_uring_submit_and_get_events(&ring_);
@@ -354,6 +363,7 @@ bool Ring::spin(u64 until) {
 }
 
 unsigned Ring::reap() {
+    if (poller_) return poller_->reap();
     io_uring_cqe* cqe;
     unsigned head, seen = 0;
     io_uring_for_each_cqe(&ring_, head, cqe) {

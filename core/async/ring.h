@@ -1,4 +1,5 @@
-// Ring: one thread, one io_uring, one clock; every operation is something to co_await (operation.h).
+// Ring: one thread, one io_uring, one clock; every operation is something to co_await (operation.h). Where io_uring is
+// forbidden or too old, a Poller (poller.h) does the same operations with epoll and threads.
 //
 //   auto ring = Ring::makeOrExit({.spin_ns = 30 * kMicrosecond});
 //   ring->spawn(serve(*ring));          a root: nobody awaits it
@@ -30,15 +31,18 @@ struct iovec;
 
 namespace skua {
 
+class Poller;
+
 struct RingOptions {
     unsigned entries = 512; // of the submission queue; a full one is submitted and goes on
     bool sqe128 = false;    // FUSE over io_uring needs it
     u64 spin_ns = 0;        // servers: 30 µs; 0 sleeps at once
+    bool io_uring = true;   // false, or SKUA_IO_URING=0 in the environment: use the Poller even if the kernel has io_uring
 };
 
 class Ring final : public Clock {
 public:
-    // Fails where io_uring is refused; the message says what to do about it.
+    // Fails only if the process has no descriptors or memory left.
     static Result<std::unique_ptr<Ring>> make(RingOptions options = {});
     static std::unique_ptr<Ring> makeOrExit(RingOptions options = {}); // prints the message, exit(1)
     // Cancels what is under way and waits for it. Roots that have not finished are abandoned.
@@ -79,7 +83,11 @@ public:
     Wall wall() override;
 
     // --- guests ------------------------------------------------------------------------------------
+    // Without io_uring, entry() takes only the operations that this class offers, and raw() must not be used.
+    bool hasIoUring() const { return open_; }
     io_uring& raw() { return ring_; }
+    // An entry if one is free without submitting, else nullptr.
+    io_uring_sqe* freeEntry();
     void addGuest(Guest& guest) { guests_.push_back(&guest); }
     void removeGuest(Guest& guest) {
         std::erase(guests_, &guest);
@@ -107,7 +115,7 @@ private:
         Ring& ring;
         u64 count = 0;
     };
-    explicit Ring(RingOptions options) : options_(options) {}
+    explicit Ring(RingOptions options);
     void insert(Timer& t) override { timers_.insert(&t); }
     void remove(Timer& t) override { timers_.erase(&t); }
     void turn(); // one round: run what is ready, submit, wait, reap
@@ -121,6 +129,7 @@ private:
 
     RingOptions options_;
     io_uring ring_{};
+    std::unique_ptr<Poller> poller_; // instead of ring_
     bool open_ = false, stopped_ = false;
     std::size_t roots_ = 0;
     std::set<Timer*, Earlier> timers_;

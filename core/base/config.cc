@@ -92,6 +92,7 @@ Result<Config> Config::load(const std::string& path) {
 
 Result<Config> Config::loadSettings(const std::string& path) {
     TRY(Config config, load(path));
+    if (config.warnings().empty()) return config;
     // Never destroyed: other threads may read the file again while the process ends.
     static auto& guard = *new std::mutex;
     static auto& told = *new std::set<std::string>;

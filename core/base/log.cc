@@ -1,5 +1,6 @@
 #include "core/base/log.h"
 
+#define SPDLOG_FMT_EXTERNAL
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>

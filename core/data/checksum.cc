@@ -1,12 +1,21 @@
 #include "core/data/checksum.h"
 
-#include <xxh_x86dispatch.h> // after xxhash.h: the entry points that look at the processor
 #include <xxhash.h>
 #include <array>
+#include "core/data/checksum_vector.h"
 
 namespace skua {
 
-u64 plainSum(const void* bytes, std::size_t size) { return XXH3_64bits_dispatch(bytes, size); }
+// The library itself uses what every processor of its kind has: SSE2 on x86-64, and NEON on ARM64.
+u64 plainSum(const void* bytes, std::size_t size) {
+#ifdef __x86_64__
+    static const auto widest = __builtin_cpu_supports("avx512f") ? sumWithAvx512
+                               : __builtin_cpu_supports("avx2")  ? sumWithAvx2
+                                                                 : nullptr;
+    if (widest) return widest(bytes, size);
+#endif
+    return XXH3_64bits(bytes, size);
+}
 
 u64 zeroPageSum() {
     static const u64 sum = [] {

@@ -20,6 +20,14 @@ u64 lowest(u64 mask, u32 count) {
     return out;
 }
 
+// In ISA-L's field. Its own gf_mul() cannot be called, because the linker would take OpenSSL's function of that name.
+u8 product(u8 a, u8 b) {
+    u8 sum = 0;
+    for (; b != 0; b >>= 1, a = static_cast<u8>(a << 1 ^ (a & 0x80 ? 0x1d : 0)))
+        if (b & 1) sum ^= a;
+    return sum;
+}
+
 } // namespace
 
 const Erasure& Erasure::of(u32 data, u32 parity) {
@@ -99,7 +107,7 @@ std::shared_ptr<const Erasure::Tables> Erasure::tablesFor(u64 sources, u64 want)
         const u8* row = matrix_.data() + static_cast<std::size_t>(i) * data_;
         for (u32 c = 0; c < data_; c++) {
             u8 sum = 0;
-            for (u32 k = 0; k < data_; k++) sum ^= gf_mul(row[k], inverse[static_cast<std::size_t>(k) * data_ + c]);
+            for (u32 k = 0; k < data_; k++) sum ^= product(row[k], inverse[static_cast<std::size_t>(k) * data_ + c]);
             coefficients.push_back(sum);
         }
     }

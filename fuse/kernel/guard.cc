@@ -5,6 +5,7 @@
 #include <spawn.h>
 #include <sys/mount.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <algorithm>
@@ -29,9 +30,10 @@ constexpr u64 kEndingFlags = 0x4 | 0x200 | 0x400; // PF_EXITING, PF_DUMPCORE and
 int openAbortFile(const std::string& number) {
     const std::string file = number.substr(number.find(':') + 1) + "/abort";
     if (const int fd = ::open(("/sys/fs/fuse/connections/" + file).c_str(), O_WRONLY | O_CLOEXEC); fd >= 0) return fd;
-    const int context = fsopen("fusectl", FSOPEN_CLOEXEC);
+    const int context = static_cast<int>(syscall(SYS_fsopen, "fusectl", FSOPEN_CLOEXEC)); // glibc has these only since 2.36
     if (context < 0) return -1;
-    const int root = fsconfig(context, FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0 ? fsmount(context, FSMOUNT_CLOEXEC, 0) : -1;
+    const bool made = syscall(SYS_fsconfig, context, FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0;
+    const int root = made ? static_cast<int>(syscall(SYS_fsmount, context, FSMOUNT_CLOEXEC, 0)) : -1;
     const int fd = root < 0 ? -1 : ::openat(root, file.c_str(), O_WRONLY | O_CLOEXEC);
     if (root >= 0) ::close(root);
     ::close(context);

@@ -304,7 +304,7 @@ Queue::~Queue() {
 void Queue::prepare() {
     std::size_t said = 0;
     for (; !ended_ && said < toLend_.size(); said++) {
-        io_uring_sqe* sqe = io_uring_get_sqe(&session_.ring_.raw());
+        io_uring_sqe* sqe = session_.ring_.freeEntry();
         if (!sqe) break;
         toLend_[said]->describe(sqe, *toLend_[said]);
         toLend_[said]->lent();
@@ -320,7 +320,7 @@ void Queue::prepare() {
 
 void Queue::poll(Completion& then, unsigned events, bool& armed) {
     if (armed) return;
-    io_uring_sqe* sqe = io_uring_get_sqe(&session_.ring_.raw());
+    io_uring_sqe* sqe = session_.ring_.freeEntry();
     if (!sqe) return;
     std::memset(static_cast<void*>(sqe), 0, sizeof *sqe);
     io_uring_prep_poll_add(sqe, session_.device_, events);

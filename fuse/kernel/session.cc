@@ -149,7 +149,8 @@ Result<> Session::init() {
     const auto& header = *reinterpret_cast<const fuse_in_header*>(request.data());
     const auto& in = *reinterpret_cast<const fuse_init_in*>(&header + 1);
     if (header.opcode != FUSE_INIT) return Error(Code::Io, "the kernel's first request is not INIT");
-    overIoUring_ = options_.io_uring && (in.flags & FUSE_INIT_EXT) && (in.flags2 & kOverIoUring) && possibleCpus() > 0;
+    overIoUring_ =
+        options_.io_uring && ring_.hasIoUring() && (in.flags & FUSE_INIT_EXT) && (in.flags2 & kOverIoUring) && possibleCpus() > 0;
     offersPools_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kHasPools);
     offersKillPriv_ = in.flags & kHandleKillPrivV2;
     offersParallel_ = in.flags & FUSE_PARALLEL_DIROPS;

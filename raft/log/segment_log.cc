@@ -39,7 +39,7 @@ std::string SegmentLog::pathOf(u64 segment) const {
 }
 
 // Every block written once: overwriting later changes nothing but data. A spare file has its blocks already.
-Result<int> SegmentLog::makeSegment(const std::string& path) const {
+Result<int> SegmentLog::makeSegment(const std::string& path, u64 bytes) const {
     const std::string temporary = path + ".new";
     const bool spare = std::rename(sparePath().c_str(), temporary.c_str()) == 0;
     // It was a segment: nobody may find its old name again once it is filled with zeros.
@@ -55,23 +55,23 @@ Result<int> SegmentLog::makeSegment(const std::string& path) const {
     // An allocation that fails takes what there is for a moment, and RocksDB must not meet that.
     struct statvfs st;
     if (!spare && !options_.allocate && statvfs(dir_.c_str(), &st) == 0 &&
-        st.f_bavail * st.f_frsize < options_.segment_bytes + store::RoomFiles::kLeastRoom) {
+        st.f_bavail * st.f_frsize < bytes + store::RoomFiles::kLeastRoom) {
         errno = ENOSPC;
         return give_up("cannot allocate it");
     }
-    const int refused = options_.allocate ? options_.allocate(fd, options_.segment_bytes)
-                                          : posix_fallocate(fd, 0, static_cast<off_t>(options_.segment_bytes));
+    const int refused = options_.allocate ? options_.allocate(fd, bytes) : posix_fallocate(fd, 0, static_cast<off_t>(bytes));
     if (refused != 0) {
         errno = refused;
         return give_up("cannot allocate it");
     }
-    const std::size_t chunk = std::min<std::size_t>(options_.segment_bytes, 4u << 20);
+    if (spare && ftruncate(fd, static_cast<off_t>(bytes)) != 0) return give_up("cannot size it"); // No old record may stay.
+    const std::size_t chunk = std::min<std::size_t>(bytes, 4u << 20);
     Buffer zeros = Buffer::allocate(chunk);
     std::memset(zeros.data(), 0, chunk);
     // Past the page cache, where there is such a way: copying all that nothing there cost a twentieth of a create.
     (void)fcntl(fd, F_SETFL, O_RDWR | O_DIRECT);
-    for (u64 at = 0; at < options_.segment_bytes; at += chunk) {
-        const std::size_t n = std::min<std::size_t>(chunk, options_.segment_bytes - at);
+    for (u64 at = 0; at < bytes; at += chunk) {
+        const std::size_t n = std::min<std::size_t>(chunk, bytes - at);
         errno = ENOSPC; // of a short write
         if (pwrite(fd, zeros.data(), n, static_cast<off_t>(at)) != static_cast<ssize_t>(n)) return give_up("cannot fill it");
     }
@@ -121,18 +121,20 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
         log->removeFiles(log->forget({scan.unwritten.begin(), scan.unwritten.end()}), false);
     }
     const u64 next = found.next;
+    log->newBytes_ = options.idle_segment_bytes != 0 ? options.idle_segment_bytes : options.segment_bytes;
+    log->opened_ = ring.now();
     if (sound) {
-        auto made = log->makeSegment(log->pathOf(next));
+        auto made = log->makeSegment(log->pathOf(next), log->newBytes_);
         if (!made && made.code() == Code::NoSpace) {
             // Nothing is appended to old ones any more: what they have behind their last record is room.
             for (const auto& [segment, end] : scan.ends)
                 if (log->writer_.closed().contains(segment)) giveBackTail(log->pathOf(segment), end, options.segment_bytes);
-            made = log->makeSegment(log->pathOf(next));
+            made = log->makeSegment(log->pathOf(next), log->newBytes_);
         }
         if (!made && made.code() != Code::NoSpace) return made.error();
         if (made) {
             log->fd_ = *made;
-            log->writer_.openSegment(next);
+            log->writer_.openSegment(next, log->newBytes_);
         } else { // the first append waits for room
             log->cramped_ = true;
             log::error("log has no room for a first segment why=\"{}\"", made.error().message());
@@ -160,7 +162,8 @@ Task<> SegmentLog::prepareNext() {
     };
     while (!closing_ && nextFd_ < 0) {
         Result<int> made = 0;
-        auto job = offload_.run([&] { made = makeSegment(path); });
+        nextBytes_ = newBytes_;
+        auto job = offload_.run([&] { made = makeSegment(path, nextBytes_); });
         co_await job;
         if (made) {
             nextFd_ = *made;
@@ -187,17 +190,23 @@ Task<> SegmentLog::settled() {
     co_return done;
 }
 
-Task<Result<>> SegmentLog::nextSegment() {
-    if (nextFd_ < 0 && !preparing_) tasks_.spawn(prepareNext());
-    while (preparing_) {
-        auto ready = prepared_.wait();
-        (void)co_await ready;
+Task<Result<>> SegmentLog::nextSegment(const std::vector<RecordToWrite>& records) {
+    if (!SegmentWriter::suits(records, newBytes_)) newBytes_ = options_.segment_bytes;
+    writer_.forgetIfEmpty();
+    for (bool tried = false; !tried || (nextFd_ >= 0 && nextBytes_ != newBytes_); tried = true) {
+        if (nextFd_ >= 0 && nextBytes_ != newBytes_) ::close(std::exchange(nextFd_, -1)); // A larger file takes its name.
+        if (nextFd_ < 0 && !preparing_) tasks_.spawn(prepareNext());
+        while (preparing_) {
+            auto ready = prepared_.wait();
+            (void)co_await ready;
+        }
     }
     if (nextFd_ < 0) co_return Error(Code::NoSpace, "the log in " + dir_ + " cannot grow");
     if (fd_ >= 0) retired_.push_back(fd_);
     fd_ = nextFd_;
     nextFd_ = -1;
-    writer_.openSegment(writer_.segment() + 1);
+    writer_.openSegment(writer_.segment() + 1, nextBytes_);
+    opened_ = ring_.now();
     co_return Ok{};
 }
 
@@ -240,7 +249,7 @@ Task<Result<>> SegmentLog::append(std::vector<RecordToWrite> records) {
     SegmentWriter::Laid laid;
     auto fit = writer_.lay(records, laid);
     if (fit == SegmentWriter::Fit::kNextSegment) {
-        auto next = co_await nextSegment();
+        auto next = co_await nextSegment(records);
         if (!next) {
             laying_.release();
             co_return next.error();
@@ -261,7 +270,10 @@ Task<Result<>> SegmentLog::append(std::vector<RecordToWrite> records) {
             co_return named.error();
         }
     }
-    if (nextFd_ < 0 && !preparing_ && writer_.nextDue()) tasks_.spawn(prepareNext());
+    if (nextFd_ < 0 && !preparing_ && writer_.nextDue()) {
+        if (ring_.now().value < opened_.value + kLogBusyNs) newBytes_ = options_.segment_bytes;
+        tasks_.spawn(prepareNext());
+    }
     auto done = co_await write(std::move(laid));
     co_return done;
 }

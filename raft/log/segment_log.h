@@ -31,6 +31,9 @@ namespace skua::raft {
 
 struct SegmentLogOptions {
     u64 segment_bytes = 64u << 20;
+    // If not 0, segments have this size until the log is busy: a quarter of one is written within kLogBusyNs, or a write needs
+    // more.
+    u64 idle_segment_bytes = 0;
     u64 log_id = 0; // drawn when the store was made
     // What a group may never forget, for the head of a segment: an encoded VoteRow.
     std::function<std::string(GroupId)> state;
@@ -41,7 +44,7 @@ struct SegmentLogOptions {
     // Reads segments at the start. For tests; none: pread.
     std::function<i64(int fd, char* to, std::size_t bytes, u64 at)> read;
 };
-inline constexpr u64 kLogRoomRetryNs = 1 * kSecond;
+inline constexpr u64 kLogRoomRetryNs = 1 * kSecond, kLogBusyNs = 5 * kSecond;
 
 class SegmentLog {
 public:
@@ -75,7 +78,7 @@ public:
     Task<> drop(std::vector<u64> segments);
     // The same, and they stay for who wants to look: there.
     Result<> setAside(const std::vector<u64>& segments, const std::string& dir);
-    u64 bytes() const { return (writer_.closed().size() + 1) * options_.segment_bytes; }
+    u64 bytes() const { return (writer_.closed().size() + 1) * writer_.segmentBytes(); }
 
 private:
     SegmentLog(Ring& ring, Offload& offload, std::string dir, SegmentLogOptions options)
@@ -89,8 +92,8 @@ private:
     std::string sparePath() const { return dir_ + "/spare.new"; }
     std::vector<u64> forget(std::vector<u64> segments); // those that were closed, sorted; their files are still there
     void removeFiles(const std::vector<u64>& segments, bool keep_spare) const; // blocking
-    Result<int> makeSegment(const std::string& path) const;                    // blocking: laid out, synced, open; the fd
-    Task<Result<>> nextSegment();
+    Result<int> makeSegment(const std::string& path, u64 bytes) const;         // blocking: laid out, synced, open; the fd
+    Task<Result<>> nextSegment(const std::vector<RecordToWrite>& records);
     Task<> prepareNext();
     Task<Result<>> write(SegmentWriter::Laid laid);
 
@@ -104,7 +107,9 @@ private:
     NewestSegment newest_;
     int fd_ = -1, nextFd_ = -1;
     bool preparing_ = false, failed_ = false, cramped_ = false, closing_ = false;
-    std::vector<int> retired_; // fds that writes may still be under way on
+    std::vector<int> retired_;         // fds that writes may still be under way on
+    u64 newBytes_ = 0, nextBytes_ = 0; // of segments that are made from now on, and of the one that nextFd_ is
+    Monotonic opened_;                 // the current segment
     u64 underWay_ = 0;
     Monotonic said_;                  // that there is no room
     Event changed_, prepared_, room_; // room_: a segment was dropped

@@ -12,10 +12,11 @@ void SegmentWriter::startAfter(const SegmentRecovery& found) {
     segment_ = found.next - 1;
 }
 
-void SegmentWriter::openSegment(u64 segment) {
+void SegmentWriter::openSegment(u64 segment, u64 bytes) {
     if (open_) closed_.insert(segment_);
     open_ = true;
     segment_ = segment;
+    segmentBytes_ = bytes != 0 ? bytes : fullBytes_;
     at_ = 0;
 }
 
@@ -26,7 +27,7 @@ SegmentWriter::Fit SegmentWriter::lay(std::vector<RecordToWrite>& records, Laid&
         for (const auto& [group, running] : running_)
             if (running > 0) states.push_back({RecordKind::kState, group, running, state_ ? state_(group) : std::string()});
     const std::size_t bytes = writeBytes(states) + writeBytes(records) - writeBytes({});
-    if (at_ + pagesFor(bytes) > segmentBytes_) return pagesFor(bytes) > segmentBytes_ / 2 ? Fit::kTooLarge : Fit::kNextSegment;
+    if (at_ + pagesFor(bytes) > segmentBytes_) return pagesFor(bytes) > fullBytes_ / 2 ? Fit::kTooLarge : Fit::kNextSegment;
     for (auto& r : records) r.running = ++running_[r.group];
     if (!states.empty()) {
         states.insert(states.end(), std::make_move_iterator(records.begin()), std::make_move_iterator(records.end()));

@@ -27,18 +27,28 @@ public:
     enum class Fit : u8 { kHere, kNextSegment, kTooLarge };
 
     SegmentWriter(u64 log, u64 segment_bytes, State state)
-        : log_(log), segmentBytes_(segment_bytes), at_(segment_bytes), state_(std::move(state)) {}
+        : log_(log), fullBytes_(segment_bytes), segmentBytes_(segment_bytes), at_(segment_bytes), state_(std::move(state)) {}
 
     // Goes on behind what was found. There is no segment yet: openSegment().
     void startAfter(const SegmentRecovery& found);
-    // The next write begins this one; the one before is closed.
-    void openSegment(u64 segment);
+    // The next write begins this one; the one before is closed. It has the full size, unless `bytes` says otherwise.
+    void openSegment(u64 segment, u64 bytes = 0);
+    // If nothing was written to the current segment, the next one gets its number: no empty segment may precede a write.
+    void forgetIfEmpty() {
+        if (!open_ || at_ != 0) return;
+        open_ = false;
+        segment_--;
+        at_ = segmentBytes_;
+    }
+    // Whether a write of these records could begin a segment of this size.
+    static bool suits(const std::vector<RecordToWrite>& records, u64 bytes) { return pagesFor(writeBytes(records)) <= bytes / 2; }
     // `records` are used up where it is kHere, else untouched.
     Fit lay(std::vector<RecordToWrite>& records, Laid& out);
     void finished(u64 number);
     void marked(u64 up_to) { marked_ = std::max(marked_, up_to + 1); } // by a write with nothing in it: it needs no mark itself
 
     u64 segment() const { return segment_; }
+    u64 segmentBytes() const { return segmentBytes_; }
     u64 at() const { return at_; }
     u64 durable() const { return durable_; }
     bool wantsMark() const { return marked_ < durable_; }
@@ -52,8 +62,8 @@ public:
     bool drop(u64 segment) { return closed_.erase(segment) != 0; }
 
 private:
-    u64 log_, segmentBytes_;
-    u64 segment_ = 0, at_ = 0; // the current file, and where the next write goes
+    u64 log_, fullBytes_, segmentBytes_; // the last one is that of the current segment
+    u64 segment_ = 0, at_ = 0;           // the current file, and where the next write goes
     State state_;
     bool open_ = false, first_ = true;
     std::map<GroupId, u64> running_;

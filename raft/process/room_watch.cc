@@ -81,7 +81,7 @@ Task<> RoomWatch::watch(Server& server, SegmentLog& log, store::KvRocksdb& rows,
         if (none && room.free < reserveOf(segmentBytes_)) {
             giveUp(reserve_);
             reserved = false;
-        } else if (!low && !reserved) {
+        } else if (!low && !reserved && !sparesDisk()) {
             auto job = offload_.run([&] { reserved = makeReserve(); });
             co_await job;
         }

@@ -26,6 +26,7 @@ namespace skua::raft {
 
 inline constexpr u64 kRoomCheckNs = 400 * kMillisecond;
 inline constexpr u64 kMostLeastRoom = 1u << 30;
+inline constexpr u64 kIdleSegmentBytes = 4u << 20;
 inline constexpr u64 kLeastToStart = 8u << 20;
 inline constexpr u64 kRoomSaidNs = kMinute; // what it says in the log, at most so often
 
@@ -42,21 +43,24 @@ void waitForRoomToStart(const std::string& dir, const std::string& reserve, u64 
 
 class RoomWatch {
 public:
-    // `folder` outlives this.
-    RoomWatch(Ring& ring, Offload& offload, const DataDir& folder, std::string name, u64 segment_bytes)
+    // `folder` outlives this. `frugal`: the server is one of several on its disk, as in a local cluster.
+    RoomWatch(Ring& ring, Offload& offload, const DataDir& folder, std::string name, u64 segment_bytes, bool frugal)
         : ring_(ring),
           offload_(offload),
           folder_(folder),
           name_(std::move(name)),
           dir_(folder.path()),
           reserve_(folder.reservePath()),
-          segmentBytes_(segment_bytes) {}
+          segmentBytes_(segment_bytes),
+          frugal_(frugal) {}
 
     // Less than four times `least` is free: a fifth of the file system, or 4 GiB.
     bool tight() const {
         const Room room = roomOf(dir_, segmentBytes_);
         return room.free < 4 * room.least;
     }
+    // While this holds, the server makes no reserve, and its log begins with small segments.
+    bool sparesDisk() const { return frugal_ && roomOf(dir_, segmentBytes_).free >= 4 * kMostLeastRoom; }
     bool folderLost() const { return !lost_.empty(); }
     // For ever; `changed` is pulsed when it has become low or has not been so any more.
     Task<> watch(Server& server, SegmentLog& log, store::KvRocksdb& rows, Event& changed);
@@ -71,6 +75,7 @@ private:
     const std::string name_, dir_, reserve_;
     std::string lost_; // why, as it was said last
     const u64 segmentBytes_;
+    const bool frugal_;
     Monotonic said_;
 };
 

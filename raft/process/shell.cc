@@ -67,7 +67,7 @@ constexpr u64 kAskNs = 500 * kMillisecond;
 class Shell final : net::Handler, Guest {
 public:
     Shell(Ring& ring, const HostOptions& options, HostRole role, net::Keys keys, const std::string& key_file, DataDir dir,
-          Directory::Addresses registry, u64 cache_bytes, unsigned loops)
+          Directory::Addresses registry, u64 cache_bytes, unsigned loops, bool local)
         : ring_(ring),
           options_(options),
           cacheBytes_(cache_bytes),
@@ -76,7 +76,7 @@ public:
           keys_(std::move(keys)),
           dir_(std::move(dir)),
           offload_(ring, 3, "host"),
-          room_(ring, offload_, dir_, options.name, options.segment_bytes),
+          room_(ring, offload_, dir_, options.name, options.segment_bytes, local),
           credentials_(net::Credentials::server(keys_, options.name)),
           gate_(ring, keys_, key_file),
           network_(ring, credentials_, *this, {.gate = &gate_}),
@@ -126,6 +126,7 @@ public:
         const u64 began = ring_.now().value;
         if (dir_.logIsToBeMended()) TRY_OK(mendLog());
         SegmentLogOptions options = logOptions([this](GroupId g) { return server_->voteRow(g); });
+        if (room_.sparesDisk()) options.idle_segment_bytes = kIdleSegmentBytes;
         TRY(log_, SegmentLog::open(ring_, offload_, dir_.logPath(), options, [&](const Record& record) {
                 if (!ours(record.group)) {
                     foreign++;
@@ -657,7 +658,10 @@ int runHost(const HostOptions& options, HostRole role) {
         if (!addresses) return {};
         return *addresses;
     };
-    auto shell = std::make_unique<Shell>(*ring, options, std::move(role), *keys, *key, std::move(*dir), registry, *cache, *loops);
+    const auto local_disks = config->count("disks");
+    const bool local = local_disks && *local_disks > 0;
+    auto shell =
+        std::make_unique<Shell>(*ring, options, std::move(role), *keys, *key, std::move(*dir), registry, *cache, *loops, local);
     if (auto opened = shell->open(); !opened) return fail(opened.error().message());
     shell->start();
     ring->spawn(endOnSignal(signals));

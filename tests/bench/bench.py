@@ -12,11 +12,11 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "names", "writes", "loops", "zero-copy", "tls", "keys", "s3", "snapshots", "idle", "growth", "sim"]
+PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "names", "writes", "loops", "zero-copy", "tls", "keys", "s3", "snapshots", "programs", "idle", "growth", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
-import encryption, growth, keys, large_files, loops, main_figures, objects, old_names, repair, small_files, small_writes, snapshots
+import encryption, growth, keys, large_files, libraries, loops, main_figures, objects, old_names, repair, small_files, small_writes, snapshots
 from harness import BUILD, Cluster, ROOT, can_mount, run, wait_for
 
 ROUNDS = 1 if args.quick else 5
@@ -314,6 +314,8 @@ def main():
         objects.bench(record, args.quick)
     if "snapshots" in only:
         snapshots.bench(record, args.quick)
+    if "programs" in only:
+        libraries.bench(record, args.quick)
     if "writes" in only:
         small_writes.bench(record, args.quick)
     if "idle" in only:

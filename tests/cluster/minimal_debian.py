@@ -32,12 +32,12 @@ def sources():
     return codename, lines
 
 
-def base_system(packages):
-    """The folder with the base system and these packages, made if it is not there."""
+def base_system(packages, release=""):
+    """The folder with the base system and these packages, made if it is not there. By default it has this machine's release."""
     if not shutil.which("mmdebstrap"):
         raise Skip("mmdebstrap is missing; `make deps` installs it")
     os.makedirs(f"{ROOT}/build/debian", exist_ok=True)
-    place = f"{ROOT}/build/debian/{hashlib.sha256(packages.encode()).hexdigest()[:12]}"
+    place = f"{ROOT}/build/debian/{hashlib.sha256((packages + release).encode()).hexdigest()[:12]}"
     with open(f"{ROOT}/build/debian/LOCK", "w") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if os.path.isdir(place):
@@ -46,12 +46,14 @@ def base_system(packages):
             if old.startswith(place) or time.time() - os.path.getmtime(old) > 86400:  # another test may still use a younger one
                 shutil.rmtree(old)
         codename, lines = sources()
+        if release and release != codename:
+            codename, lines = release, [line.replace(f" {codename} ", f" {release} ") for line in lines if line.split()[2] == codename]
         made = run("mmdebstrap", "--variant=minbase", "--format=directory", f"--include={packages}", "--dpkgopt=force-unsafe-io",
                    codename, place + "-new", *lines, check=False, timeout=500)
         if made.returncode != 0:
             shutil.rmtree(place + "-new", ignore_errors=True)
             why = made.stderr.decode(errors="replace")
-            if re.search("Failed to fetch|Could not resolve|Unable to connect|Connection failed", why):
+            if re.search("Failed to fetch|Could not resolve|Unable to connect|Connection failed|not have a Release file", why):
                 raise Skip("the Debian mirror of this machine's apt cannot be reached")
             raise AssertionError("no minimal Debian could be made: " + why[-2000:])
         os.rename(place + "-new", place)
@@ -59,10 +61,10 @@ def base_system(packages):
 
 
 class MinimalDebian:
-    def __init__(self, packages):
+    def __init__(self, packages, release=""):
         if os.geteuid() != 0:
             raise Skip("only root can make a minimal Debian")
-        base = base_system(packages)
+        base = base_system(packages, release)
         libc = ctypes.CDLL(None, use_errno=True)
         if libc.unshare(CLONE_NEWNS | CLONE_NEWNET | CLONE_NEWPID) != 0:
             raise Skip("no namespaces can be made here: " + os.strerror(ctypes.get_errno()))

@@ -119,4 +119,15 @@ def what_make_install_has_put_elsewhere_works_by_itself():
             skua cluster down""", user="carl")
 
 
+@promise
+def the_archive_works_wherever_a_user_unpacks_it():
+    m = installed()
+    m.sh("apt-get remove -y skua")
+    archive = run(f"{ROOT}/tools/package/dist.sh", BUILD, "0.1.0", f"{m.root}/tmp").stdout.decode().strip().removeprefix(m.root)
+    m.sh(f"""tar xf {archive}; mv skua-* moved; PATH=$PWD/moved/bin:$PATH
+             skua cluster up --disks 3 --shards 2
+             skua cp moved/bin/skua skua:/large; skua cp skua:/large back; cmp moved/bin/skua back
+             skua cluster down""", user="dora")
+
+
 main(together=True)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The S3 gateway with the AWS command line, s3cmd, restic, DuckDB and deltalake. `tools/deps.sh --long` installs them."""
+"""The S3 gateway with the AWS command line, s3cmd, restic, DuckDB and deltalake. `tools/deps.sh long` installs them."""
 import contextlib
 import functools
 import os
@@ -56,7 +56,7 @@ def s3cmd_syncs_both_ways():
 @promise
 def restic_backs_up_checks_and_restores():
     if not shutil.which("restic"):
-        raise Skip("restic is missing; `tools/deps.sh --long` installs it")
+        raise Skip("restic is missing; `tools/deps.sh long` installs it")
     with bucket_and_tree() as (c, gateway, _, start, tree):
         write(f"{c.scratch}/password", b"secret")
         restic = functools.partial(start, shutil.which("restic"), "-r", f"s3:{gateway.url}/data/backups", "-p", f"{c.scratch}/password")

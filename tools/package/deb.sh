@@ -1,6 +1,6 @@
 #!/bin/sh
 # deb.sh BUILD VERSION TO: makes TO/skua_VERSION_ARCHITECTURE.deb of the programs in BUILD, and prints its path. The package
-# depends on the libraries that the programs are linked with.
+# has the same programs as the archive of dist.sh, and depends on the C library that they need.
 set -eu
 build=$1 version=$2 to=$3
 cd "$(dirname "$0")/../.."
@@ -12,8 +12,7 @@ trap 'rm -rf "$work"' EXIT
 root=$work/root
 umask 022
 
-"$parts/install.sh" "$build" "$root/usr"
-strip --strip-unneeded --remove-section=.comment "$root/usr/bin/skua" "$root"/usr/libexec/skua/*
+STRIP=1 "$parts/install.sh" "$build" "$root/usr"
 gzip -9n "$root"/usr/share/man/man?/*
 for helper in mount umount; do ln -s skua-fuse.8.gz "$root/usr/share/man/man8/$helper.fuse.skua.8.gz"; done
 
@@ -27,8 +26,7 @@ printf 'skua (%s) stable; urgency=medium\n\n  * Release %s.\n\n -- %s  %s\n' "$v
     "$(sed -n 's/^Maintainer: //p' "$parts/control")" "$(git log -1 --format=%aD 2>/dev/null || date -R)" | gzip -9n > "$doc/changelog.gz"
 
 for script in postinst prerm postrm; do install -m 755 "$parts/$script" "$root/DEBIAN/"; done
-mkdir "$work/debian" && : > "$work/debian/control" # dpkg-shlibdeps wants a source package around it
-libraries=$(cd "$work" && dpkg-shlibdeps -O $(find root/usr/bin root/usr/libexec -type f) | sed 's/^shlibs:Depends=//')
+libraries="libc6 (>= $(objdump -T "$root/usr/bin/skua" "$root"/usr/libexec/skua/* | grep -o 'GLIBC_2[.0-9]*' | sort -V | tail -n 1 | cut -d_ -f2))"
 sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" -e "s/@LIBRARIES@/$libraries/" \
     -e "s/@KIB@/$(du -sk --exclude=DEBIAN "$root" | cut -f1)/" "$parts/control" > "$root/DEBIAN/control"
 (cd "$root" && find usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"

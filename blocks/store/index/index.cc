@@ -66,6 +66,7 @@ Result<std::unique_ptr<Index>> Index::open(const std::string& dir, For use, u32 
     o.table_cache_numshardbits = 1; // each shard of that cache keeps at least one file open, whatever the limit is
     o.max_manifest_file_size = store::kManifestBytes;
     o.max_total_wal_size = 64u << 20;
+    o.allow_fallocate = false; // It would take 22 MiB of an empty disk. Space keeps room for the index.
     o.info_log_level = rocksdb::WARN_LEVEL;
     o.keep_log_file_num = 2;
     o.max_log_file_size = 4u << 20;

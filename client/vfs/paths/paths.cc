@@ -3,10 +3,17 @@
 #include <stdio.h>
 #include <algorithm>
 #include "client/vfs/paths/path_walk.h"
+#include "core/data/names.h"
 
 namespace skua::vfs {
 
 using client::Follow;
+
+// A wait for servers may take minutes, and the program may have written the same path again since it gave up.
+static Result<> stillWanted(const Call& call) {
+    if (call.gone()) return Error(Code::Busy, "the call was interrupted");
+    return Ok{};
+}
 
 Paths::Found::~Found() {
     for (const NodePtr& one : lookedUp_) nodes_.forget(one->ino, 1);
@@ -22,9 +29,10 @@ Task<Result<Paths::Found>> Paths::walk(std::string path, Follow follow) {
         found.name = *name;
         found.dir = walk.here();
         const auto next = co_await vfs_.names.lookup(found.dir, *name);
+        if (next) found.lookedUp_.push_back(*next);
+        CO_TRY_OK(stillWanted(call_));
         if (next.code() == Code::NotFound && walk.atLastName() && !dot) co_return std::move(found);
         CO_TRY_AT(path, const NodePtr node, next);
-        found.lookedUp_.push_back(node);
         CO_TRY(const bool follows, walk.follows(node->attributes.mode));
         if (follows) {
             CO_TRY(const std::string target, co_await vfs_.names.readLink(node));
@@ -55,6 +63,7 @@ Task<Result<>> Paths::open(File& file, std::string path, int flags, u32 mode) {
     if (!at.node && at.slash) co_return Error(Code::IsDirectory, path);
     if (!at.node) {
         CO_TRY_OK(co_await vfs_.attributes.refresh(at.dir)); // The file may inherit its group.
+        CO_TRY_OK(stillWanted(call_));
         CO_TRY_OK(co_await file.create(call_, at.dir, at.name, flags, S_IFREG | (mode & 07777)));
         at.lookedUp_.push_back(file.node());
     } else {
@@ -66,6 +75,17 @@ Task<Result<>> Paths::open(File& file, std::string path, int flags, u32 mode) {
     }
     if ((flags & O_ACCMODE) == O_WRONLY) file.bypassCache();
     co_return Ok{};
+}
+
+Task<Result<>> Paths::openForReading(File& file, NodePtr dir, std::string path) {
+    const std::string name = path.substr(path.rfind('/') + 1);
+    if (path.size() <= client::kMaxPath && checkName(name)) {
+        Found at(vfs_.nodes);
+        CO_TRY_AT(path, const NodePtr node, co_await vfs_.names.lookup(dir, name));
+        at.lookedUp_.push_back(node);
+        if (node->id.isFile()) co_return co_await file.open(call_, node, O_RDONLY);
+    }
+    co_return co_await open(file, path, O_RDONLY, 0);
 }
 
 Task<Result<>> Paths::make(std::string path, NewName wanted) {

@@ -38,6 +38,8 @@ public:
     Task<Result<Found>> find(std::string path, client::Follow follow);
     // `flags` and `mode` are those of open(2). The path must name a regular file, or nothing.
     Task<Result<>> open(File& file, std::string path, int flags, u32 mode);
+    // As open() with O_RDONLY, for a caller that has found the directory of the path's last name already.
+    Task<Result<>> openForReading(File& file, NodePtr dir, std::string path);
     // The name in `wanted` is ignored.
     Task<Result<>> make(std::string path, NewName wanted);
     Task<Result<>> link(std::string existing, std::string path);

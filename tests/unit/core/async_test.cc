@@ -6,6 +6,7 @@
 #include <unistd.h>
 #include <csignal>
 #include <cstdlib>
+#include <list>
 #include <string>
 #include <thread>
 #include "core/async/buffer.h"
@@ -33,14 +34,25 @@ struct File {
     ~File() { ::close(fd); }
 };
 
+// With io_uring, and with the Poller.
+struct AnyRing : testing::TestWithParam<bool> {
+    static std::unique_ptr<Ring> make(RingOptions options = {}) {
+        options.io_uring = GetParam();
+        auto ring = Ring::makeOrExit(options);
+        EXPECT_EQ(ring->hasIoUring(), GetParam());
+        return ring;
+    }
+};
+INSTANTIATE_TEST_SUITE_P(Kernels, AnyRing, testing::Bool(), [](const auto& one) { return one.param ? "IoUring" : "Epoll"; });
+
 Task<Result<int>> sendThenReceive(Ring& ring, Pair& pair, std::string& into) {
     CO_TRY(int sent, co_await ring.send(pair.fd[0], "hello", 5));
     CO_TRY(int got, co_await ring.recv(pair.fd[1], into.data(), into.size()));
     co_return sent == got ? got : -1;
 }
 
-TEST(Ring, MovesBytes) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, MovesBytes) {
+    auto ring = make();
     Pair pair;
     std::string into(16, '\0');
     const auto n = runBlocking(*ring, sendThenReceive(*ring, pair, into));
@@ -55,8 +67,8 @@ Task<Result<int>> receiveFor(Ring& ring, int fd, u64 limit_ns) {
     co_return n;
 }
 
-TEST(Ring, GivesUpWhenTheLimitHasPassed) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, GivesUpWhenTheLimitHasPassed) {
+    auto ring = make();
     Pair pair;
     const u64 began = ring->now().value;
     const auto n = runBlocking(*ring, receiveFor(*ring, pair.fd[0], 5 * kMillisecond));
@@ -77,8 +89,8 @@ Task<> sendInPieces(Ring& ring, int fd, const std::string& all) {
     co_return Ok{};
 }
 
-TEST(Ring, WaitsForAllWhenAsked) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, WaitsForAllWhenAsked) {
+    auto ring = make();
     Pair pair;
     const std::string text = "in pieces";
     std::string into(text.size(), '\0');
@@ -101,8 +113,8 @@ Task<> cancelSoon(Ring& ring, int fd) {
     co_return Ok{};
 }
 
-TEST(Ring, CancelsWhatIsUnderWayOnAnFd) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, CancelsWhatIsUnderWayOnAnFd) {
+    auto ring = make();
     Pair pair;
     ring->spawn(cancelSoon(*ring, pair.fd[0]));
     EXPECT_EQ(-ECANCELED, runBlocking(*ring, receiveRaw(*ring, pair.fd[0])));
@@ -126,8 +138,8 @@ Task<Result<int>> fileStory(Ring& ring, int fd) {
     co_return wrote + vector + read + start + past;
 }
 
-TEST(Ring, WritesAndReadsFiles) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, WritesAndReadsFiles) {
+    auto ring = make();
     File file;
     const auto sum = runBlocking(*ring, fileStory(*ring, file.fd));
     ASSERT_TRUE(sum) << sum.error().message();
@@ -139,8 +151,8 @@ Task<Result<int>> writeTo(Ring& ring, int fd) {
     co_return n;
 }
 
-TEST(Ring, TellsWhatTheKernelSaid) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, TellsWhatTheKernelSaid) {
+    auto ring = make();
     const auto bad = runBlocking(*ring, writeTo(*ring, 1 << 20));
     ASSERT_EQ(Code::Io, bad.code());
     EXPECT_NE(std::string::npos, bad.error().detail.find("Bad file descriptor"));
@@ -155,8 +167,8 @@ Task<> noteAfter(Clock& clock, u64 ns, std::string& order, char what) {
     co_return Ok{};
 }
 
-TEST(Ring, FiresTimersInTheirOrder) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, FiresTimersInTheirOrder) {
+    auto ring = make();
     std::string order;
     ring->spawn(noteAfter(*ring, 9 * kMillisecond, order, 'c'));
     ring->spawn(noteAfter(*ring, 1 * kMillisecond, order, 'a'));
@@ -172,8 +184,8 @@ Task<> waitFor(Event& event) {
     co_return Ok{};
 }
 
-TEST(Ring, RunsWhatOtherThreadsPost) {
-    auto ring = Ring::makeOrExit({.spin_ns = 20 * kMicrosecond});
+TEST_P(AnyRing, RunsWhatOtherThreadsPost) {
+    auto ring = make({.spin_ns = 20 * kMicrosecond});
     Event done;
     int sum = 0;
     std::thread other([&] {
@@ -189,8 +201,8 @@ TEST(Ring, RunsWhatOtherThreadsPost) {
     EXPECT_EQ(5050, sum);
 }
 
-TEST(Ring, StopsAndGoesOn) {
-    auto ring = Ring::makeOrExit();
+TEST_P(AnyRing, StopsAndGoesOn) {
+    auto ring = make();
     std::string order;
     ring->spawn(noteAfter(*ring, kMillisecond, order, 'a'));
     ring->stop();
@@ -216,8 +228,8 @@ Task<int> manyAtOnce(Ring& ring, int fd, int n) {
     co_return ready;
 }
 
-TEST(Ring, TakesMoreOperationsThanItHasEntries) {
-    auto ring = Ring::makeOrExit({.entries = 8});
+TEST_P(AnyRing, TakesMoreOperationsThanItHasEntries) {
+    auto ring = make({.entries = 8});
     Pair pair;
     EXPECT_EQ(1000, runBlocking(*ring, manyAtOnce(*ring, pair.fd[0], 1000)));
 }
@@ -259,8 +271,8 @@ struct Note final : Guest, Completion {
     bool asked = false, completed = false;
 };
 
-TEST(Ring, HasGuests) {
-    auto ring = Ring::makeOrExit({.sqe128 = true});
+TEST_P(AnyRing, HasGuests) {
+    auto ring = make({.sqe128 = true});
     Note note(*ring);
     ring->addGuest(note);
     std::string order;
@@ -285,11 +297,12 @@ TEST(Ring, GivesEntriesWithoutWhatWasInThemBefore) {
     }
 }
 
-TEST(Ring, MayDieWithOperationsUnderWay) {
+TEST_P(AnyRing, MayDieWithOperationsUnderWay) {
     Pair pair;
-    auto ring = Ring::makeOrExit();
+    auto ring = make();
     // Never freed: its frame is what the kernel was told to write into.
-    static auto* abandoned = new Task<int>(receiveRaw(*ring, pair.fd[0]));
+    static auto* const kept = new std::list<Task<int>>;
+    Task<int>* const abandoned = &kept->emplace_back(receiveRaw(*ring, pair.fd[0]));
     abandoned->start();
     std::string order;
     ring->spawn(noteAfter(*ring, kMillisecond, order, 'a'));
@@ -297,6 +310,36 @@ TEST(Ring, MayDieWithOperationsUnderWay) {
     ring.reset();
     EXPECT_EQ(1, ::write(pair.fd[1], "x", 1));
     EXPECT_FALSE(abandoned->done());
+}
+
+Task<> sendInHalves(Ring& ring, int fd, std::string& bytes, int& sent) {
+    iovec halves[] = {{bytes.data(), bytes.size() / 2}, {bytes.data() + bytes.size() / 2, bytes.size() - bytes.size() / 2}};
+    msghdr message{};
+    message.msg_iov = halves;
+    message.msg_iovlen = 2;
+    Operation sending = ring.sendmsg(fd, &message, MSG_WAITALL);
+    (void)co_await sending;
+    sent = sending.result();
+    co_return Ok{};
+}
+
+Task<> receiveWhole(Ring& ring, int fd, std::string& into) {
+    (void)co_await ring.recv(fd, into.data(), into.size(), MSG_WAITALL);
+    co_return Ok{};
+}
+
+TEST_P(AnyRing, SendsAndReceivesMoreThanASocketHoldsInBothDirectionsAtOnce) {
+    auto ring = make();
+    Pair pair;
+    std::string bytes(3'000'001, 0), got[2] = {bytes, bytes};
+    for (std::size_t i = 0; i < bytes.size(); i++) bytes[i] = static_cast<char>(i % 251);
+    int sent[2] = {};
+    for (const int end : {0, 1}) {
+        ring->spawn(receiveWhole(*ring, pair.fd[end], got[end]));
+        ring->spawn(sendInHalves(*ring, pair.fd[end], bytes, sent[end]));
+    }
+    ring->run();
+    for (const int end : {0, 1}) EXPECT_TRUE(sent[end] == std::ssize(bytes) && got[end] == bytes) << end;
 }
 
 // --- offload ----------------------------------------------------------------------------------------

@@ -1,7 +1,9 @@
 #include "core/data/checksum.h"
 
 #include <gtest/gtest.h>
+#include <xxhash.h>
 #include "core/base/random.h"
+#include "core/data/checksum_vector.h"
 #include "core/data/receipt.h"
 #include "core/wire/arbitrary.h"
 
@@ -25,6 +27,15 @@ std::vector<u64> sumsOf(const BlockId& id, const std::vector<u8>& data) {
 TEST(Checksum, IsXxh3) {
     EXPECT_EQ(plainSum("", 0), 0x2D06800538D394C2ull); // XXH3-64 of nothing, by its specification
     EXPECT_EQ(plainSum("abc", 3), 0x78AF5F94892F3950ull);
+}
+
+TEST(Checksum, TheWidestVectorCodeAgreesWithTheLibrary) {
+    const auto data = randomPages(3, 7);
+    for (std::size_t size = 0; size < data.size() - 1; size += 61)
+        ASSERT_EQ(plainSum(data.data() + 1, size), XXH3_64bits(data.data() + 1, size)) << size;
+#ifdef __x86_64__
+    if (__builtin_cpu_supports("avx2")) EXPECT_EQ(sumWithAvx2(data.data(), data.size()), XXH3_64bits(data.data(), data.size()));
+#endif
 }
 
 TEST(Checksum, EveryChangedBitOfAPageIsSeen) {

@@ -224,6 +224,7 @@ protected:
     std::unique_ptr<SegmentLog, Closer> open(std::vector<std::string>& entries) {
         SegmentLogOptions options;
         options.segment_bytes = 64 << 10;
+        options.idle_segment_bytes = idle;
         options.log_id = kLog;
         options.state = [this](GroupId) { return vote; };
         options.allocate = [this](int fd, u64 bytes) {
@@ -249,12 +250,41 @@ protected:
         return runBlocking(*ring, log.append(std::move(records)));
     }
     std::string dir, vote;
+    u64 idle = 0;
     std::atomic<bool> full = false;  // the disk: nothing new is allocated
     u64 unreadable = ~0ull;          // at this byte of every segment the disk refuses
     std::vector<std::string> states; // found at the start
     std::unique_ptr<Ring> ring;
     Offload offload;
 };
+
+TEST_F(SegmentLogTest, ASmallFirstSegmentIsFollowedByFullOnesWhenTheLogIsBusyOrAWriteIsLarge) {
+    idle = 16 << 10;
+    for (const std::size_t size : {100, 20'000}) {
+        std::filesystem::remove_all(dir);
+        std::filesystem::remove(dir + ".newest");
+        std::vector<std::string> written, found;
+        auto log = open(found);
+        for (char c = 'a'; c < 'g'; c++) ASSERT_TRUE(append(*log, kA, written.emplace_back(c == 'a' ? 1 : size, c)));
+        EXPECT_EQ(std::filesystem::file_size(dir + "/segment-000000000001"), idle);
+        EXPECT_EQ(std::filesystem::file_size(dir + "/segment-000000000002"), 64u << 10);
+        log.reset();
+        EXPECT_EQ(open(found)->trouble(), "");
+        EXPECT_EQ(found, written);
+    }
+}
+
+TEST_F(SegmentLogTest, AFirstWriteThatIsLargerThanASmallSegmentIsFoundAgain) {
+    idle = 16 << 10;
+    std::vector<std::string> written;
+    for (char c = 'a'; c < 'd'; c++) {
+        std::vector<std::string> found;
+        const auto log = open(found);
+        EXPECT_EQ(log->trouble(), "");
+        EXPECT_EQ(found, written);
+        ASSERT_TRUE(append(*log, kA, written.emplace_back(20'000, c)));
+    }
+}
 
 TEST_F(SegmentLogTest, KeepsEverythingOverManySegmentsAndRestarts) {
     std::vector<std::string> want;

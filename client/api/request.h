@@ -1,0 +1,71 @@
+// Request: one call of a program, which the program's thread waits for and an Engine's thread works on.
+//
+// The program may stop waiting (skua_on_wait). So the work owns copies of its arguments, and touches the program's memory only
+// inside whileWanted().
+#pragma once
+
+#include <pthread.h>
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include "client/vfs/front.h"
+
+namespace skua::api {
+
+class Session;
+
+// Cancelling a thread would unwind the library's frames, which end the process instead.
+class Uncancelled {
+public:
+    Uncancelled() { pthread_setcancelstate(PTHREAD_CANCEL_DISABLE, &before_); }
+    Uncancelled(const Uncancelled&) = delete;
+    ~Uncancelled() { pthread_setcancelstate(before_, nullptr); }
+
+private:
+    int before_ = 0;
+};
+
+class Request : public vfs::Call {
+public:
+    Request(vfs::Caller caller, std::string about) : Call(caller), subject(std::move(about)) {}
+
+    // --- on the engine's thread ---
+    virtual Task<Result<>> work() = 0;
+    bool gone() const override { return gone_; }
+    bool interrupted() const override { return gone_ || (closing && *closing); }
+    template <class F>
+    void whileWanted(F use) {
+        const std::lock_guard hold(lock_);
+        if (!gone_) use();
+    }
+    // An error for which the file system has no code of its own.
+    Error refuse(int errnum, std::string_view why) {
+        errnum_ = errnum;
+        return Error(Code::Invalid, why);
+    }
+    // What the program hears of an error of this request: the errno value, and the message.
+    std::pair<int, std::string> describe(const Error& error);
+    void finish(const Result<>& done);
+    void finishUnconnected(const Error& why);
+
+    Session* session = nullptr;
+    std::string subject;           // for messages
+    const bool* closing = nullptr; // The file that the request waits for a lock on is being closed.
+
+    // --- on the program's thread ---
+    // Returns 0 or a negative errno value, and sets the thread's message.
+    int await();
+
+private:
+    std::mutex lock_;
+    std::condition_variable finished_;
+    std::atomic<bool> gone_ = false; // set under lock_
+    bool done_ = false;              // guarded by lock_
+    int errnum_ = 0;
+    std::string message_;
+};
+
+// Sets this thread's message, and returns -errnum.
+int fail(int errnum, std::string_view message);
+
+} // namespace skua::api

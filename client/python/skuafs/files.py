@@ -1,0 +1,199 @@
+"""Open files."""
+from __future__ import annotations
+
+import errno
+import io
+import operator
+import os
+from typing import TYPE_CHECKING, Any
+
+from . import _library
+from ._library import Connection, Stat, memory_of
+
+if TYPE_CHECKING:
+    from .filesystem import SkuaFileSystem
+
+_FLAGS = {"r": 0, "w": os.O_CREAT | os.O_TRUNC, "a": os.O_CREAT | os.O_APPEND, "x": os.O_CREAT | os.O_EXCL}
+# The library reads ahead by itself, so this buffer only saves calls.
+_READ_BUFFER, _WRITE_BUFFER = 32 << 10, 1 << 20
+_ALLOCATED_BLINDLY = 16 << 20
+
+
+def flags_of(mode: str) -> int:
+    kind = mode.replace("b", "", 1).replace("+", "", 1)
+    if kind not in _FLAGS:
+        raise ValueError(f"invalid mode: {mode!r}")
+    return _FLAGS[kind] | (os.O_RDWR if "+" in mode else os.O_RDONLY if kind == "r" else os.O_WRONLY)
+
+
+def _checked(offset: int) -> int:
+    if not 0 <= offset <= _library.TO_THE_END:
+        raise OSError(errno.EINVAL, f"{offset} is not an offset in a file")
+    return offset
+
+
+def _identity(file: Stat) -> tuple[int, ...]:
+    """A file in a snapshot has another inode number in each process, but its attributes never change."""
+    return (file.size, file.ctime.seconds, file.ctime.nanoseconds) if file.inode >> 63 else (file.inode,)
+
+
+class RawFile(io.RawIOBase):
+    """A file without a buffer. After fork, one that only reads opens itself again."""
+    _file = 0
+    _appended = _appending = False
+
+    def __init__(self, connection: Connection, path: str, flags: int) -> None:
+        self.name, self._connection, self._flags, self._position = path, connection, flags, 0
+        self._pid, self._file = os.getpid(), connection.call("open", path, flags, 0o666)
+        self._identity = _identity(self.stat())
+        if flags & os.O_APPEND:
+            self.seek(0, os.SEEK_END)
+
+    def call(self, name: str, *arguments: Any) -> int:
+        if self.closed:
+            raise ValueError("I/O operation on closed file")
+        if self._pid != os.getpid() and not self.writable():
+            self._open_again()
+        return self._connection.call(name, self._file, *arguments, path=self.name)
+
+    def _open_again(self) -> None:
+        again = RawFile(self._connection, self.name, self._flags)
+        with again:
+            if again._identity != self._identity:
+                raise OSError(errno.ESTALE, "the file was replaced since the parent process opened it", self.name)
+            self._pid, self._file, again._file = again._pid, again._file, 0
+
+    def stat(self) -> Stat:
+        attributes = Stat()
+        self.call("fstat", attributes)
+        return attributes
+
+    def readable(self) -> bool:
+        return self._flags & os.O_ACCMODE != os.O_WRONLY
+
+    def writable(self) -> bool:
+        return self._flags & os.O_ACCMODE != os.O_RDONLY
+
+    def seekable(self) -> bool:
+        return True
+
+    def tell(self) -> int:
+        if self._appended:
+            self._position, self._appended = self.stat().size, False
+        return self._position
+
+    def seek(self, offset: int, whence: int = os.SEEK_SET) -> int:
+        if whence not in (os.SEEK_SET, os.SEEK_CUR, os.SEEK_END):
+            raise ValueError(f"invalid whence: {whence}")
+        base = self.stat().size if whence == os.SEEK_END else self.tell() if whence == os.SEEK_CUR else 0
+        self._position, self._appended = _checked(base + operator.index(offset)), False
+        return self._position
+
+    def readinto(self, buffer: Any) -> int:
+        with memory_of(buffer, writable=True) as (address, size):
+            got = self.call("read", address, size, self.tell())
+        self._position += got
+        return got
+
+    def write(self, data: Any) -> int:
+        # After an exception the buffer offers the same bytes again, and an append would then store them twice.
+        if self._appending:
+            raise OSError(errno.EIO, "an earlier append has failed or was interrupted, and may have been written in part", self.name)
+        with memory_of(data, writable=False) as (address, size):
+            self._appending = self._flags & os.O_APPEND != 0
+            self.call("write", address, size, self._position)
+        self._position, self._appended, self._appending = self._position + size, self._appending, False
+        return size
+
+    def truncate(self, size: int | None = None) -> int:
+        size = self.tell() if size is None else _checked(size)
+        self.call("truncate", size)
+        return size
+
+    def close(self) -> None:
+        file, self._file = self._file, 0
+        super().close()
+        if file and self._pid == os.getpid():
+            self._connection.call("close", file, path=self.name)
+
+
+class SkuaFile(io.BufferedIOBase):
+    """What SkuaFileSystem.open() returns in a binary mode. Other clients see changes after sync() or close()."""
+    raw: RawFile
+    fs: SkuaFileSystem
+    path: str
+    mode: str
+    _draft: str | None = None
+
+    @property
+    def size(self) -> int:
+        self.flush()
+        return int(self.raw.stat().size)
+
+    def sync(self) -> None:
+        """Makes the changes durable."""
+        self.flush()
+        self.raw.call("sync")
+
+    def lock(self, shared: bool = False, wait: bool = True) -> None:
+        """Like flock() on a mount. Without `wait`, a lock that is taken raises BlockingIOError."""
+        self.flush()
+        self.raw.call("lock", (_library.SHARED if shared else _library.EXCLUSIVE) | (_library.WAIT if wait else 0))
+        if self.readable():  # The buffer may have bytes from before the lock.
+            position = self.tell()
+            self.seek(0, os.SEEK_END)
+            self.seek(position)
+
+    def unlock(self) -> None:
+        self.flush()
+        self.raw.call("lock", _library.UNLOCK)
+
+    def commit(self) -> None:
+        """In a transaction, gives the file its name."""
+        self.close()
+        if self._draft:
+            self.raw._connection.call("rename", self._draft, self.path, int("x" in self.mode))
+            self._draft = None
+
+    def discard(self) -> None:
+        """In a transaction, removes the file."""
+        self.close()
+        if self._draft:
+            self.fs.rm_file(self._draft)
+            self._draft = None
+
+
+class _Reader(io.BufferedReader, SkuaFile):  # type: ignore[misc]
+    def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
+        return _reopened, (self.fs, self.path, self.tell())
+
+    def read(self, size: int | None = -1) -> bytes:
+        # BufferedReader would collect the rest in small pieces, or allocate all of a `size` that lies far behind the end.
+        if size is not None and -1 < size <= _ALLOCATED_BLINDLY:
+            return io.BufferedReader.read(self, size)
+        left = max(0, self.size - self.tell())
+        return io.BufferedReader.read(self, left if size is None or size == -1 else min(size, left))
+
+
+class _Writer(io.BufferedWriter, SkuaFile):  # type: ignore[misc]
+    pass
+
+
+class _Editor(io.BufferedRandom, SkuaFile):  # type: ignore[misc]
+    pass
+
+
+def open_file(fs: SkuaFileSystem, connection: Connection, path: str, mode: str, draft: str | None) -> SkuaFile:
+    """With a `draft`, the file has that name until commit()."""
+    raw = RawFile(connection, draft or path, flags_of(mode))
+    raw.mode = mode  # type: ignore[attr-defined]
+    kind: Any = _Editor if "+" in mode else _Reader if "r" in mode else _Writer
+    file: SkuaFile = kind(raw, _READ_BUFFER if raw.readable() else _WRITE_BUFFER)
+    file.fs, file.path, file._draft = fs, path, draft
+    return file
+
+
+def _reopened(fs: SkuaFileSystem, path: str, position: int) -> SkuaFile:
+    file: SkuaFile = fs.open(path, "rb")
+    file.seek(position)
+    return file

@@ -1,0 +1,393 @@
+"""The fsspec file system for skua://."""
+from __future__ import annotations
+
+import collections
+import contextlib
+import ctypes
+import errno
+import functools
+import glob
+import operator
+import os
+import posixpath
+import shutil
+import stat
+import time
+from collections.abc import Callable, Iterator, Sequence
+from datetime import datetime, timezone
+from typing import Any, NamedTuple, TypeVar, Union
+
+from fsspec import AbstractFileSystem  # type: ignore[import]
+from fsspec.utils import stringify_path  # type: ignore[import]
+
+from . import _library
+from ._library import NOFOLLOW, TO_THE_END, Entry, Range, Stat, Time
+from .files import SkuaFile, open_file
+
+Path = Union[str, "os.PathLike[str]"]
+T = TypeVar("T")
+Info = dict[str, Any]
+_RANGES_AT_ONCE, _ENTRIES_AT_ONCE, _LONGEST_VALUE = 1024, 256, 64 << 10
+
+
+class Version(NamedTuple):
+    """A past version of a path."""
+    number: int
+    size: int
+    is_directory: bool
+    modified: datetime
+    ended: datetime
+    purged: datetime
+
+
+class Snapshot(NamedTuple):
+    name: str
+    taken: datetime
+
+
+def _when(moment: Time) -> datetime:
+    return datetime.fromtimestamp(float(moment), timezone.utc)
+
+
+def _described(path: str, attributes: Stat) -> Info:
+    mode = attributes.mode
+    kind = "file" if stat.S_ISREG(mode) else "directory" if stat.S_ISDIR(mode) else "other"
+    return {"name": path, "size": attributes.size, "type": kind, "islink": stat.S_ISLNK(mode), "mode": mode, "uid": attributes.uid,
+            "gid": attributes.gid, "ino": attributes.inode, "nlink": attributes.links, "mtime": float(attributes.mtime),
+            "ctime": float(attributes.ctime)}
+
+
+class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
+    """A SkuaFS cluster. Any number of threads may use it, it survives fork, and it can be pickled.
+
+    config:     the path of a skua.conf; by default it is searched as by the command `skua`
+    timeout:    the seconds for which a request waits for servers that are away; then it raises TimeoutError
+    auto_mkdir: whether writing a file makes its missing directories, as programs expect of an object store
+    """
+    protocol = "skua"
+    root_marker = "/"
+
+    def __init__(self, config: Path | None = None, timeout: float | None = None, auto_mkdir: bool = True, **options: Any) -> None:
+        if unknown := set(options) - {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous", "loop"}:
+            raise TypeError(f"SkuaFileSystem has no option {min(unknown)!r}; it has config, timeout and auto_mkdir")
+        super().__init__()
+        self.auto_mkdir = auto_mkdir
+        self._connection = _library.shared_connection(None if config is None else os.fspath(config), timeout)
+        self._call = self._connection.call
+
+    @classmethod
+    def _strip_protocol(cls, path: Any) -> Any:
+        if isinstance(path, list):
+            return [cls._strip_protocol(one) for one in path]
+        return "/" + stringify_path(path).removeprefix("skua:").strip("/")
+
+    # --- names ---
+
+    def _stat(self, path: str, flags: int = 0) -> Stat:
+        attributes = Stat()
+        self._call("stat", path, flags, attributes)
+        return attributes
+
+    def _info(self, path: str, attributes: Stat) -> Info:
+        """As in fsspec's local file system, a link has the size of its target, and no walk follows it."""
+        info = _described(path, attributes)
+        if info["islink"]:
+            info["destination"] = self.readlink(path)
+            if (target := self._stat_if_there(path)) and stat.S_ISREG(target.mode):
+                info.update(_described(path, target), islink=True)
+        return info
+
+    def _stat_if_there(self, path: str, flags: int = 0) -> Stat | None:
+        """Unlike fsspec's default, it does not take a cluster that is away for a missing file."""
+        try:
+            return self._stat(path, flags)
+        except OSError as e:
+            if e.errno in (errno.ENOENT, errno.ENOTDIR, errno.ELOOP, errno.ENAMETOOLONG):
+                return None
+            raise
+
+    def info(self, path: Path, **kwargs: Any) -> Info:
+        name: str = self._strip_protocol(path)
+        attributes = self._stat(name, NOFOLLOW)
+        if stat.S_ISLNK(attributes.mode):
+            return {**_described(name, self._stat(name)), "islink": True, "destination": self.readlink(name)}
+        return _described(name, attributes)
+
+    def exists(self, path: Path, **kwargs: Any) -> bool:
+        return self._stat_if_there(self._strip_protocol(path)) is not None
+
+    def lexists(self, path: Path, **kwargs: Any) -> bool:
+        return self._stat_if_there(self._strip_protocol(path), NOFOLLOW) is not None
+
+    def isdir(self, path: Path) -> bool:
+        return stat.S_ISDIR((self._stat_if_there(self._strip_protocol(path)) or Stat()).mode)
+
+    def isfile(self, path: Path) -> bool:
+        return stat.S_ISREG((self._stat_if_there(self._strip_protocol(path)) or Stat()).mode)
+
+    def modified(self, path: Path) -> datetime:
+        return _when(self._stat(self._strip_protocol(path)).mtime)
+
+    def _entries(self, path: str) -> Iterator[tuple[str, Stat]]:
+        """Each Stat is valid until the next one."""
+        directory, entries = self._call("opendir", path), (Entry * _ENTRIES_AT_ONCE)()
+        try:
+            while count := self._call("readdir", directory, entries, len(entries), path=path):
+                for entry in entries[:count]:
+                    yield posixpath.join(path, os.fsdecode(entry.name)), entry.attributes
+        finally:
+            self._call("close", directory, path=path)
+
+    def ls(self, path: Path, detail: bool = False, **kwargs: Any) -> list[Any]:
+        name: str = self._strip_protocol(path)
+        try:
+            if not detail:
+                return sorted(child for child, _ in self._entries(name))
+            return sorted((self._info(*entry) for entry in self._entries(name)), key=operator.itemgetter("name"))
+        except NotADirectoryError:
+            info = self.info(name)
+            return [info if detail else name]
+
+    def walk(self, path: Path, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None, **kwargs: Any) -> Iterator[Any]:
+        """By default it passes over directories that are gone, and raises other errors: a data set must not silently shrink."""
+        def unless_gone(error: OSError) -> None:
+            if not isinstance(error, (FileNotFoundError, NotADirectoryError)):
+                raise error
+        if maxdepth is not None and maxdepth < 1:
+            raise ValueError("maxdepth must be at least 1")
+        # fsspec's walk() forgets `on_error` below the first level, so it gets one level at a time.
+        for top, directories, files in super().walk(path, 1, True, on_error or unless_gone, **kwargs):
+            if topdown:
+                yield top, directories, files
+            for name in list(directories) if maxdepth != 1 else ():
+                yield from self.walk(posixpath.join(top, name), maxdepth and maxdepth - 1, topdown, on_error, **kwargs)
+            if not topdown:
+                yield top, directories, files
+
+    def _with_parents(self, path: str, wanted: bool, make: Callable[[], T]) -> T:
+        try:
+            return make()
+        except FileNotFoundError:
+            if not wanted or path == "/":
+                raise
+        self.makedirs(posixpath.dirname(path), exist_ok=True)
+        return make()
+
+    def mkdir(self, path: Path, create_parents: bool = True, **kwargs: Any) -> None:
+        name: str = self._strip_protocol(path)
+        self._with_parents(name, create_parents, lambda: self._call("mkdir", name, kwargs.get("mode", 0o777)))
+
+    def makedirs(self, path: Path, exist_ok: bool = False) -> None:
+        try:
+            self.mkdir(path)
+        except FileExistsError:
+            if not exist_ok or not self.isdir(path):
+                raise
+
+    def rmdir(self, path: Path) -> None:
+        self._call("rmdir", self._strip_protocol(path))
+
+    def rm_file(self, path: Path) -> None:
+        self._call("unlink", self._strip_protocol(path))
+
+    def rm(self, path: Path | list[Path], recursive: bool = False, maxdepth: int | None = None) -> None:
+        """It removes a symbolic link itself. Past versions keep what it removes for a while."""
+        for match in reversed(self._matches(path)):
+            self._remove(match, (maxdepth or TO_THE_END) if recursive else None)
+
+    def _matches(self, path: Path | list[Path]) -> list[str]:
+        """In order. A name that exists is no pattern, and an empty one does not mean the root."""
+        found: set[str] = set()
+        for one in path if isinstance(path, list) else [path]:
+            if one == "":
+                raise FileNotFoundError(errno.ENOENT, "the path is empty")
+            name: str = self._strip_protocol(one)
+            found.update(self.expand_path(name) if glob.has_magic(name) and not self.lexists(name) else [name])
+        return sorted(found)
+
+    def _remove(self, path: str, depth: int | None) -> None:
+        if depth is None or not stat.S_ISDIR(self._stat(path, NOFOLLOW).mode):
+            return self.rm_file(path)
+        for child, is_directory in [(name, stat.S_ISDIR(one.mode)) for name, one in self._entries(path)] if depth > 0 else ():
+            self._remove(child, depth - 1 if is_directory else None)
+        if path != "/":
+            self.rmdir(path)
+
+    def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any) -> None:
+        """Renames, as the command `mv` does: into `path2` if that is a directory or ends with a slash."""
+        if maxdepth is not None:
+            raise ValueError("mv renames whole directories, so it has no maxdepth")
+        if isinstance(path1, list) and isinstance(path2, list):
+            if len(path1) != len(path2):
+                raise ValueError("the two lists of paths differ in length")
+            moves = list(zip(self._strip_protocol(path1), self._strip_protocol(path2)))
+        else:
+            sources, target = self._matches(path1), self._strip_protocol(path2)
+            into = sources != [target] and (len(sources) > 1 or stringify_path(path2).endswith("/") or self.isdir(target))
+            moves = [(source, posixpath.join(target, posixpath.basename(source)) if into else target) for source in sources]
+        for target, count in collections.Counter(target for _, target in moves).most_common(1):
+            if count > 1:
+                raise FileExistsError(errno.EEXIST, f"{count} files would get this name, so none was moved", target)
+        for source, target in moves:
+            self._stat(source, NOFOLLOW)
+            self._with_parents(target, self.auto_mkdir, functools.partial(self._call, "rename", source, target, 0))
+
+    def symlink(self, target: str, path: Path) -> None:
+        self._call("symlink", target, self._strip_protocol(path))
+
+    def link(self, existing: Path, path: Path) -> None:
+        self._call("link", self._strip_protocol(existing), self._strip_protocol(path))
+
+    def readlink(self, path: Path) -> str:
+        return os.fsdecode(self._bytes_of("readlink", self._strip_protocol(path)))
+
+    # --- attributes ---
+
+    def _bytes_of(self, name: str, *arguments: str) -> bytes:
+        room = ctypes.create_string_buffer(_LONGEST_VALUE)
+        return ctypes.string_at(room, self._call(name, *arguments, room, len(room)))
+
+    def chmod(self, path: Path, mode: int) -> None:
+        self._call("chmod", self._strip_protocol(path), mode)
+
+    def touch(self, path: Path, truncate: bool = True, **kwargs: Any) -> None:
+        if truncate or not self.exists(path):
+            self.open(path, "wb" if truncate else "ab").close()
+        else:
+            now = Time(*divmod(time.time_ns(), 10**9))
+            self._call("set_times", self._strip_protocol(path), 0, now, now)
+
+    def getxattr(self, path: Path, name: str) -> bytes:
+        return self._bytes_of("get_xattr", self._strip_protocol(path), name)
+
+    def listxattr(self, path: Path) -> list[str]:
+        return os.fsdecode(self._bytes_of("list_xattrs", self._strip_protocol(path))).split("\0")[:-1]
+
+    def setxattr(self, path: Path, name: str, value: bytes) -> None:
+        value = bytes(memoryview(value))
+        self._call("set_xattr", self._strip_protocol(path), name, value, len(value), 0)
+
+    def removexattr(self, path: Path, name: str) -> None:
+        self._call("remove_xattr", self._strip_protocol(path), name)
+
+    # --- bytes ---
+
+    def _open(self, path: str, mode: str = "rb", block_size: int | None = None, autocommit: bool = True, cache_options: Any = None,
+              **kwargs: Any) -> SkuaFile:
+        draft = None
+        if not autocommit and mode != "rb":
+            if mode[0] not in "wx":
+                raise ValueError("a transaction can only write whole files")
+            draft = posixpath.join(posixpath.dirname(path), f".skua-{os.urandom(8).hex()}")
+        return self._with_parents(path, self.auto_mkdir and "r" not in mode, lambda: open_file(self, self._connection, path, mode, draft))
+
+    def cp_file(self, path1: Path, path2: Path, **kwargs: Any) -> None:
+        source = self._stat(self._strip_protocol(path1))
+        if stat.S_ISDIR(source.mode):
+            return self.makedirs(path2, exist_ok=True)
+        if source.inode == (self._stat_if_there(self._strip_protocol(path2)) or Stat()).inode:
+            raise shutil.SameFileError(f"{path1!r} and {path2!r} are the same file")
+        with self.open(path1, "rb") as reader, self.open(path2, "wb") as writer:
+            shutil.copyfileobj(reader, writer, self.blocksize)
+
+    def pipe_file(self, path: Path, value: bytes, mode: str = "overwrite", **kwargs: Any) -> None:
+        data = memoryview(value)  # A value of the wrong type must not empty the file.
+        with self.open(path, "xb" if mode == "create" else "wb") as f:
+            f.write(data if data.c_contiguous else data.tobytes())
+
+    def cat_file(self, path: Path, start: int | None = None, end: int | None = None, **kwargs: Any) -> bytes:
+        with self.open(path, "rb") as f:
+            first, last, _ = slice(start, end).indices(f.size)
+            f.seek(first)
+            data: bytes = f.read(max(0, last - first))
+            return data
+
+    def cat(self, path: Any, recursive: bool = False, on_error: str = "raise", start: int | None = None, end: int | None = None,
+            **kwargs: Any) -> Any:
+        """Reads many files at once."""
+        if isinstance(path, list) and not path:
+            return {}
+        paths = self.expand_path(path, recursive=recursive, **kwargs)
+        if not isinstance(path, list) and paths == [self._strip_protocol(path)] and not recursive:
+            return self.cat_file(paths[0], start, end)
+        read = zip(paths, self.cat_ranges(paths, start, end))
+        found = {name: one for name, one in read if not (recursive and isinstance(one, IsADirectoryError))}
+        for one in found.values() if on_error == "raise" else ():
+            if isinstance(one, OSError):
+                raise one
+        if not isinstance(path, list) and list(found) == [self._strip_protocol(path)]:
+            return found.popitem()[1]
+        return {name: one for name, one in found.items() if on_error == "return" or not isinstance(one, OSError)}
+
+    def cat_ranges(self, paths: Sequence[Path], starts: Any, ends: Any, max_gap: int | None = None, on_error: str = "return",
+                   **kwargs: Any) -> list[bytes | OSError]:
+        """Reads many ranges at once. `starts` and `ends` are lists or single values, and count as those of a slice."""
+        if isinstance(paths, str):
+            raise TypeError("paths must be a list")
+        starts, ends = ([one] * len(paths) if one is None or not hasattr(one, "__len__") else one for one in (starts, ends))
+        if not len(paths) == len(starts) == len(ends):
+            raise ValueError("paths, starts and ends differ in length")
+        wanted = [(self._strip_protocol(path), start or 0, end) for path, start, end in zip(paths, starts, ends)]
+        results: list[bytes | OSError] = []
+        for first in range(0, len(wanted), _RANGES_AT_ONCE):
+            for one in self._read_many(wanted[first:first + _RANGES_AT_ONCE]):
+                if isinstance(one, TimeoutError) or (isinstance(one, OSError) and on_error != "return"):
+                    raise one
+                results.append(one)
+        return results
+
+    def _read_many(self, wanted: list[tuple[str, int, int | None]]) -> list[bytes | OSError]:
+        ranges = (Range * len(wanted))()
+        for one, (path, start, end) in zip(ranges, wanted):
+            if end is not None and min(start, end) < 0:  # Only the size of the file tells how many bytes these are.
+                start, end, _ = slice(start, end).indices((self._stat_if_there(path) or Stat()).size)
+            one.path, one.offset = _library.encode(path), max(-TO_THE_END, min(start, TO_THE_END))
+            one.size = TO_THE_END if end is None else max(0, min(end - start, TO_THE_END))
+        results: list[bytes | OSError] = []
+        try:
+            outcome = self._connection.attempt("read_many", ranges, len(ranges))
+            first = _library.error(outcome) if outcome < 0 else None
+            if first and outcome == -errno.EINTR:
+                raise first
+            for one, (path, _, _) in zip(ranges, wanted):
+                if one.result < 0:  # The library has a message only for the first error.
+                    results.append(OSError(-one.result, getattr(first, "strerror", None) or os.strerror(-one.result), path))
+                    first = None
+                    continue
+                buffer, one.buffer = one.buffer, None
+                results.append(_library.take(buffer, one.result))
+        finally:
+            for one in ranges:
+                if one.buffer:
+                    _library.free(one.buffer)
+        return results
+
+    # --- past versions and snapshots ---
+
+    @contextlib.contextmanager
+    def _array(self, name: str, path: Path, kind: Any) -> Iterator[Any]:
+        array = ctypes.POINTER(kind)()
+        count = self._call(name, self._strip_protocol(path), array)
+        try:
+            yield array[:count]
+        finally:
+            _library.free(array)
+
+    def versions(self, path: Path) -> list[Version]:
+        with self._array("versions", path, _library.Version) as found:
+            return [Version(v.number, v.size, bool(v.is_directory), _when(v.mtime), _when(v.ended), _when(v.purged)) for v in found]
+
+    def undelete(self, path: Path, number: int = 0, to: Path | None = None) -> None:
+        """Restores a version under the free name `to`, or in its own place. Number 0 means the name that was removed last."""
+        self._call("undelete", self._strip_protocol(path), number, None if to is None else self._strip_protocol(to))
+
+    def snapshots(self, volume: Path = "/") -> list[Snapshot]:
+        """The files of a snapshot are in DIRECTORY/.snapshots/NAME."""
+        with self._array("snapshots", volume, _library.Snapshot) as found:
+            return [Snapshot(os.fsdecode(one.name), _when(one.taken)) for one in found]
+
+    def create_snapshot(self, volume: Path, name: str) -> None:
+        self._call("create_snapshot", self._strip_protocol(volume), name)
+
+    def delete_snapshot(self, volume: Path, name: str) -> None:
+        self._call("delete_snapshot", self._strip_protocol(volume), name)

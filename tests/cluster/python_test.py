@@ -1,0 +1,347 @@
+#!/usr/bin/env python3
+"""The Python package: fsspec's suite, pandas, pyarrow and Dask; errors, fork, pickle, threads and Ctrl-C."""
+import atexit
+import contextlib
+import errno
+import functools
+import io
+import multiprocessing
+import os
+import pickle
+import random
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import threading
+import time
+
+from programs import PYTHON_ENV, import_skuafs
+
+from harness import ROOT, Cluster, limit, main, promise, run, wait_for, within
+
+DATA = random.Random(1).randbytes(3_000_000)
+
+
+@functools.cache
+def cluster():
+    import_skuafs()
+    c = Cluster(disks=3, shards=2)
+    atexit.register(c.close)
+    os.environ["SKUA_CONFIG"] = c.env["SKUA_CONFIG"]
+    c.wait_for_level()
+    return c
+
+
+def connect(**options):
+    cluster()
+    return import_skuafs().SkuaFileSystem(skip_instance_cache=True, **options)
+
+
+@contextlib.contextmanager
+def raises(kind, text=""):
+    try:
+        yield
+    except kind as e:
+        assert text in str(e), e
+    else:
+        raise AssertionError(f"{kind.__name__} was not raised")
+
+
+@contextlib.contextmanager
+def stopped(*names):
+    pids = [cluster().pid(name) for name in names]
+    try:
+        for pid in pids:
+            os.kill(pid, signal.SIGSTOP)
+        yield
+    finally:
+        for pid in pids:
+            os.kill(pid, signal.SIGCONT)
+
+
+@promise
+def it_passes_the_suite_of_fsspec():
+    c = cluster()
+    said = run(sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", f"--basetemp={c.scratch}/pytest",
+               f"{ROOT}/tests/cluster/fsspec_suite.py", env=c.env | PYTHON_ENV, timeout=300).stdout.decode()
+    assert int(re.search(r"(\d+) passed", said)[1]) > 100 and "skipped" not in said, said
+
+
+@promise
+def pandas_pyarrow_and_dask_read_and_write_without_a_mount():
+    fs = connect()
+    import dask.dataframe
+    import pandas
+    import pyarrow.dataset
+    table = pandas.DataFrame({"n": range(50_000), "part": [n % 5 for n in range(50_000)]})
+    table.to_parquet("skua://tables/one.parquet")
+    table.to_csv("skua:///tables/one.csv.gz", index=False)
+    assert pandas.read_parquet("skua://tables/one.parquet").equals(table) and pandas.read_csv("skua://tables/one.csv.gz").equals(table)
+    assert cluster().skua("cat", "/tables/one.parquet").stdout.startswith(b"PAR1")
+    pyarrow.dataset.write_dataset(pyarrow.table(table), "/tables/set", format="parquet", partitioning=["part"], partitioning_flavor="hive",
+                                  filesystem=fs)
+    assert pyarrow.dataset.dataset("/tables/set", partitioning="hive", filesystem=fs).count_rows(pyarrow.dataset.field("part") == 2) == 10_000
+    assert len(pandas.read_parquet("skua://tables/set")) == 50_000
+    dask.dataframe.from_pandas(table, npartitions=4).to_parquet("skua://tables/dask")
+    assert dask.dataframe.read_parquet("skua://tables/dask").n.sum().compute() == table.n.sum()
+
+
+@promise
+def a_file_behaves_like_one_in_memory():
+    fs, model, dice = connect(), io.BytesIO(), random.Random(2)
+    with fs.open("/model", "w+b") as f:
+        for _ in range(400):
+            at, size = dice.randrange(200_000), dice.choice((1, 100, 70_000))
+            step = dice.choice((("seek", at), ("read", size), ("write", DATA[at:at + size]), ("readline",), ("tell",), ("seek", 0, 2)))
+            assert getattr(f, step[0])(*step[1:]) == getattr(model, step[0])(*step[1:]), step[0]
+    assert fs.cat("/model") == model.getvalue() == cluster().skua("cat", "/model").stdout
+    for text in ("ä\n", "b\n"):
+        with fs.open("/lines", "a", encoding="utf-8") as f:
+            f.write(text)
+    assert list(fs.open("/lines", "r", encoding="utf-8")) == ["ä\n", "b\n"]
+    with fs.open("/model") as f:
+        assert f.read(1 << 50) == model.getvalue()
+
+
+@promise
+def many_files_and_ranges_are_read_at_once():
+    fs = connect()
+    files = {f"/many/{n % 3}/{n} \udcff": DATA[n:n + n * 1000] for n in range(100)}
+    fs.pipe(files)
+    assert fs.cat(list(files)) == fs.cat("/many", recursive=True) == fs.cat("/many/*/*") == files
+    bounds = [(start, end) for start in (None, 0, 5, -7, 10**30) for end in (None, 0, 3, 70_000, -2, -10**30)]
+    path = "/many/0/99 \udcff"
+    assert fs.cat_ranges([path] * len(bounds), *zip(*bounds)) == [files[path][a:b] for a, b in bounds] == [fs.cat_file(path, *b) for b in bounds]
+    assert fs.cat([path, "/many/gone"], on_error="omit") == {path: files[path]}
+    assert isinstance(fs.cat([path, "/many/gone"], on_error="return")["/many/gone"], FileNotFoundError)
+    with raises(FileNotFoundError, "/many/gone"):
+        fs.cat([path, "/many/gone"])
+
+
+@promise
+def errors_are_the_usual_ones_and_lose_nothing():
+    fs = connect()
+    fs.pipe("/errors/f", b"kept")
+    for kind, call, *arguments in (
+            (FileNotFoundError, fs.cat, "/errors/gone"), (IsADirectoryError, fs.cat, "/errors"), (NotADirectoryError, fs.info, "/errors/f/g"),
+            (FileExistsError, fs.open, "/errors/f", "xb"), (FileExistsError, fs.makedirs, "/errors/f", True), (IsADirectoryError, fs.rm, "/errors"),
+            (OSError, fs.rmdir, "/errors"), (OSError, fs.cp, "/errors/f", "/errors/f"), (TypeError, fs.pipe_file, "/errors/f", "text"),
+            (ValueError, fs.rm_file, "/errors/f\0g"), (ValueError, fs.open, "/errors/f", "rwb"),
+            (FileNotFoundError, fs.rm, "", True), (FileNotFoundError, connect(auto_mkdir=False).touch, "/errors/a/b")):
+        with raises(kind):
+            call(*arguments)
+    assert fs.cat("/errors/f") == b"kept"
+    fs.pipe({"/errors/a[1]": memoryview(b"abcd")[::2], "/errors/a1": b"stays"})
+    fs.mv(["/errors/a[1]"], "/errors/moved")
+    assert fs.cat("/errors/moved") == b"ac" and fs.cat("/errors/a1") == b"stays"
+    fs.pipe(twins := {"/errors/1/data": b"1", "/errors/2/data": b"2"})
+    with raises(FileExistsError, "2 files"):
+        fs.mv("/errors/*/data", "/errors/")
+    assert fs.cat(list(twins)) == twins
+    with raises(FileNotFoundError, "/nowhere.conf"):
+        connect(config="/nowhere.conf")
+    with raises(TypeError, "confg"):
+        connect(confg="skua.conf")
+    with fs.open("/errors/f") as holder, fs.open("/errors/f") as other, raises(BlockingIOError):
+        holder.lock()
+        other.lock(wait=False)
+
+
+@promise
+def removing_and_moving_a_link_leaves_its_target_alone():
+    fs = connect()
+    fs.pipe({"/links/target/f": b"f", "/links/tree/[a]": b"a"})
+    for name in ("/links/tree/inside", "/links/outside"):
+        fs.symlink("/links/target", name)
+    fs.mv("/links/tree", "/links/new/tree")
+    assert fs.find("/links/new") == ["/links/new/tree/[a]", "/links/new/tree/inside"]
+    fs.rm(["/links/new", "/links/outside"], recursive=True)
+    assert fs.find("/links") == ["/links/target/f"]
+
+
+@promise
+def a_transaction_shows_its_files_only_when_it_succeeds():
+    fs = connect()
+    fs.pipe("/together/a", b"old")
+    with raises(KeyError), fs.transaction:
+        fs.pipe("/together/a", b"new")
+        raise KeyError
+    assert fs.cat("/together", recursive=True) == {"/together/a": b"old"}
+    with fs.transaction:
+        fs.pipe({"/together/a": b"new", "/together/b": b"b"})
+        assert fs.cat("/together/a") == b"old"
+    assert fs.cat("/together", recursive=True) == {"/together/a": b"new", "/together/b": b"b"}
+
+
+@promise
+def attributes_versions_and_snapshots_are_those_of_the_command_line():
+    fs = connect()
+    fs.pipe("/past/f", b"one")
+    fs.setxattr("/past/f", "user.colour", b"red")
+    assert fs.listxattr("/past/f") == ["user.colour"] and fs.getxattr("/past/f", "user.colour") == b"red"
+    fs.create_snapshot("/", "v1")
+    cluster().skua("put", "/past/f", input=b"second")
+    assert [one.name for one in fs.snapshots()] == ["v1"] and fs.cat(["/past/.snapshots/v1/f", "/past/f"]) == {
+        "/past/.snapshots/v1/f": b"one", "/past/f": b"second"}
+    assert fs.ls("/past/.snapshots/v1") == ["/past/.snapshots/v1/f"]
+    (version,) = fs.versions("/past/f")
+    fs.undelete("/past/f", version.number)
+    assert version.size == 3 and cluster().skua("cat", "/past/f").stdout == b"one"
+    fs.delete_snapshot("/", "v1")
+
+
+@promise
+def forked_children_use_the_parents_file_system_and_its_open_files():
+    fs = connect()
+    fs.pipe("/forked/f", DATA)
+    fs.create_snapshot("/", "forked")
+    with fs.open("/forked/f") as reader, fs.open("/forked/.snapshots/forked/f") as fixed, fs.open("/forked/unfinished", "wb") as writer:
+        assert reader.read(10) == DATA[:10]
+        writer.write(b"once")
+
+        def child(n):
+            assert reader.read() == DATA[10:] and fixed.read() == DATA
+            fs.pipe(f"/forked/{n}", b"%d" % n)
+            with raises(OSError, f"[Errno {errno.EBADF}]"):
+                writer.flush()
+        children = [multiprocessing.get_context("fork").Process(target=child, args=(n,)) for n in range(3)]
+        for step in ("start", "join"):
+            for one in children:
+                getattr(one, step)()
+        assert [one.exitcode for one in children] == [0] * 3 and reader.read() == DATA[10:]
+    assert fs.cat("/forked/2") == b"2" and fs.cat("/forked/unfinished") == b"once"
+    fs.delete_snapshot("/", "forked")
+
+
+@promise
+def a_child_that_cannot_connect_does_not_take_files_for_missing():
+    c = cluster()
+    shutil.copy(f"{c.dir}/local.key", key := f"{c.scratch}/passing.key")
+    script = """if True:
+        import errno, os, skuafs
+        fs = skuafs.SkuaFileSystem()
+        os.remove(os.environ["SKUA_KEY"])
+        if os.fork() == 0:
+            try:
+                fs.exists("/")
+            except OSError as e:
+                print(errno.errorcode[e.errno], flush=True)
+            os._exit(0)
+        os.wait()"""
+    assert run(sys.executable, "-c", script, env=c.env | PYTHON_ENV | {"SKUA_KEY": key}).stdout == b"ENOTCONN\n"
+
+
+@promise
+def a_program_that_just_ends_keeps_its_writes_and_delays_nobody():
+    c = cluster()
+    script = """if True:
+        import concurrent.futures, os, skuafs
+        def write(n):
+            skuafs.SkuaFileSystem().pipe(f"/ended/a/b/{n}", b"x")
+        with concurrent.futures.ThreadPoolExecutor(16) as threads:
+            list(threads.map(write, range(64)))
+        print(sum(open(f"/proc/self/task/{one}/comm").read() == "skua\\n" for one in os.listdir("/proc/self/task")))
+        unclosed = skuafs.SkuaFileSystem().open("/ended/a/b/unclosed", "wb")
+        unclosed.write(bytes(20_000_000))"""
+    done = run(sys.executable, "-c", script, env=c.env | PYTHON_ENV)
+    assert (done.stdout, done.stderr) == (b"1\n", b""), done      # All threads share one connection.
+    assert len(c.skua("ls", "/ended/a/b", timeout=20).stdout.split()) == 65
+    assert c.skua("cat", "/ended/a/b/unclosed").stdout == bytes(20_000_000)
+
+
+@promise
+def an_interrupted_append_is_not_repeated():
+    fs = connect()
+    f = fs.open("/appended", "ab")
+    f.write(b"once")
+    call = f.raw.call
+
+    def interrupted_afterwards(*arguments):
+        call(*arguments)
+        f.raw.call = call
+        raise KeyboardInterrupt
+    f.raw.call = interrupted_afterwards
+    with raises(KeyboardInterrupt):
+        f.flush()
+    with raises(OSError, "earlier append"):
+        f.close()
+    with fs.open("/appended", "a+b") as f:
+        f.write(b"!")
+        f.flush()
+        assert f.tell() == 5 and f.seek(0) == 0 and f.read() == b"once!"
+
+
+@promise
+def another_process_uses_a_pickled_file_system_and_file():
+    fs = connect(config=cluster().env["SKUA_CONFIG"])
+    fs.pipe("/pickled", b"0123456789")
+    with fs.open("/pickled") as f:
+        f.read(4)
+        script = "import pickle, sys; fs, f = pickle.load(sys.stdin.buffer); print(fs.size('/pickled'), f.read())"
+        assert run(sys.executable, "-c", script, input=pickle.dumps((fs, f)), env=PYTHON_ENV).stdout == b"10 b'456789'\n"
+    with fs.open("/pickled", "ab") as f, raises(TypeError):
+        pickle.dumps(f)
+
+
+@promise
+def other_threads_run_while_one_waits_and_a_timeout_is_no_missing_file():
+    patient, hasty, found = connect(), connect(timeout=1), []
+    patient.touch("/waited")
+    with stopped("shard-0"):
+        waiting = threading.Thread(target=lambda: found.append(patient.exists("/waited")))
+        waiting.start()
+        for call in (hasty.exists, hasty.find):
+            with raises(TimeoutError):
+                call("/waited")
+        with raises(TimeoutError), within(10, "a batch without servers"):
+            hasty.cat([f"/waited-{n}" for n in range(20_000)], on_error="omit")
+        assert waiting.is_alive()
+    waiting.join()
+    assert found == [True] and hasty.exists("/waited")
+
+
+@promise
+def ctrl_c_ends_any_wait_and_other_signals_do_not():
+    """The interrupted calls have only looked their paths up, so they must change nothing when the servers are back."""
+    c = cluster()
+    connect().pipe("/interrupted", DATA)
+    script = """if True:
+        import signal, skuafs, sys
+        signal.signal(signal.SIGUSR1, lambda *_: print("handled", flush=True))
+        fs = skuafs.SkuaFileSystem()
+        f = fs.open("/interrupted")
+        print("ready", flush=True)
+        sys.stdin.readline()
+        for call in (f.read, lambda: fs.cat(["/interrupted"]), lambda: fs.open("/interrupted", "wb"), lambda: fs.rm_file("/interrupted")):
+            try:
+                print("calling", flush=True)
+                call()
+            except KeyboardInterrupt:
+                print("interrupted", flush=True)
+        sys.stdin.readline()
+        print(len(f.read()), flush=True)"""
+    with subprocess.Popen([sys.executable, "-c", script], env=c.env | PYTHON_ENV, stdin=-1, stdout=-1, bufsize=0) as python:
+        watchdog = threading.Timer(limit(60), python.kill)
+        watchdog.start()
+        try:
+            assert python.stdout.readline() == b"ready\n"
+            with stopped("shard-0", "blocks-0", "blocks-1", "blocks-2"):
+                python.stdin.write(b"\n")
+                for _ in range(4):
+                    assert python.stdout.readline() == b"calling\n"
+                    wait_for(lambda: re.search(r"\) S ", run("cat", f"/proc/{python.pid}/stat").stdout.decode()), what="the wait")
+                    for number, answer in ((signal.SIGUSR1, b"handled\n"), (signal.SIGINT, b"interrupted\n")):
+                        time.sleep(0.06)
+                        with within(1, "the signal"):
+                            python.send_signal(number)
+                            assert python.stdout.readline() == answer
+            assert python.communicate(b"\n")[0] == b"%d\n" % len(DATA) and python.returncode == 0
+            assert c.skua("cat", "/interrupted").stdout == DATA
+        finally:
+            watchdog.cancel()
+            python.kill()
+
+
+main(together=True)
