@@ -1,5 +1,5 @@
 // Snapshots that keep the files of a backup (docs/recovery.md): without them, the blocks of a file that is edited or purged after
-// the backup are erased. Each names its backup's machine and file, and stays until that file is gone.
+// the backup are erased. Each names its backup's folder and file, and stays until that file is gone.
 #pragma once
 
 #include "client/client.h"
@@ -15,8 +15,8 @@ struct BackupSnapshots {
 Task<BackupSnapshots> snapshotForBackup(client::Client& client, std::string file);
 // Their backup has failed.
 Task<> dropSnapshots(client::Client& client, BackupSnapshots snapshots);
-// Deletes the snapshots of this machine's backups in the folder of `file` that are gone. With `written`, also those of an earlier
-// backup that `file` has replaced. Blocks while it looks at the folder.
+// Deletes the snapshots of the backups in the folder of `file` that are gone. With `written`, also those of an earlier
+// backup that `file` has replaced. It deletes none while a restore is not confirmed. Blocks while it looks at the folder.
 Task<Result<>> dropSnapshotsOfOldBackups(client::Client& client, std::string file, bool written);
 
 } // namespace skua::admin

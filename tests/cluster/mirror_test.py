@@ -69,5 +69,13 @@ def after_a_promotion_the_mirror_stops_and_the_way_back_copies_only_what_differs
         assert source.skua("ls", "/").stdout.split() == [b"new", b"same"]
         assert source.skua("cat", f"/.snapshots/{back['overwritten']}/late").stdout == b"never copied"
 
+        target.skua("put", "/slow", input=os.urandom(1 << 20))
+        target.skua("mkdir", "/begun")
+        with running_mirror(target, "/", top_of(source), "--bandwidth", "1K"):
+            wait_for(lambda: b"begun" in source.skua("ls", "/").stdout, 30, "the round")
+        target.skua("put", "/last", input=b"after the interruption")
+        mirror_once(target, "/", top_of(source))
+        assert source.skua("cat", "/last").stdout == b"after the interruption"
+
 
 main()

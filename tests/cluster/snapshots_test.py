@@ -182,7 +182,26 @@ def a_backup_keeps_snapshots_for_as_long_as_its_file_and_a_restore_has_their_byt
         c.up()
         assert c.skua("cat", "/f").stdout == OLD == c.skua("cat", f"/.snapshots/{name}/f").stdout
         assert c.skua("admin", "fsck", timeout=180).stdout == b"no problems found\n"
+        os.unlink(f"{folder}/kept")
+        restored = snapshots(c, "/")
+        assert c.skua("admin", "backup", "--snapshots", f"{folder}/refused", check=False).returncode == 1     # The restore is not confirmed.
+        assert snapshots(c, "/") == restored
         c.skua("snapshot", "create", "/", "after")
+
+
+@promise
+def backups_leave_room_for_other_snapshots_and_keep_those_of_a_folder_that_is_away():
+    with Cluster(disks=3, shards=1) as c:
+        c.wait_for_level()
+        for name in ("first", "second"):
+            os.mkdir(folder := f"{c.scratch}/backups")
+            c.skua("admin", "backup", "--snapshots", f"{folder}/{name}")
+            os.rename(folder, f"{folder}-{name}")
+        assert len(snapshots(c, "/")) == 2
+        for n in range(238):
+            c.skua("snapshot", "create", "/", n)
+        assert b"240 snapshots" in c.skua("admin", "backup", "--snapshots", f"{c.scratch}/late", check=False).stderr
+        assert os.path.exists(f"{c.scratch}/late") and len(snapshots(c, "/")) == 240
 
 
 main()

@@ -54,15 +54,25 @@ public:
     }
 
 private:
+    // A resumed round copies its old snapshot, but a single run must bring all that was written before it.
+    Task<Result<client::MirrorRound>> catchUp(client::MirrorRound resumed, Progress& progress) {
+        flags_.options.verify = false;
+        CO_TRY(const client::MirrorRound fresh, co_await mirror_.round(flags_.options, progress));
+        resumed.snapshot = fresh.snapshot;
+        co_return resumed;
+    }
+
     Task<Result<>> round() {
         Progress& progress = progress_.emplace(clock_);
         progress.start();
-        const auto round = co_await mirror_.round(flags_.options, progress);
+        const SnapshotId unfinished = mirror_.unfinished();
+        auto round = co_await mirror_.round(flags_.options, progress);
+        if (round && round->snapshot.id == unfinished && flags_.every_s == 0) round = co_await catchUp(*round, progress);
         co_await progress.stop();
         const u64 bytes = std::exchange(progress.bytes, 0);
         bytes_ += bytes;
         // They hold for one round. A failed one goes on as an interrupted round, once it has begun to write.
-        if (round || mirror_.hasBegun()) flags_.options.overwrite = false;
+        if (round || mirror_.unfinished() != unfinished) flags_.options.overwrite = false;
         CO_TRY_OK(round);
         flags_.options.verify = false;
         rounds_++;

@@ -208,7 +208,7 @@ Task<Result<bool>> FileCopies::sameBytes(Attributes from, InodeId to) {
         if (first.hole && second.hole) continue;
         CO_TRY(const std::string wanted, co_await bytesAt(*original, at, end - at));
         const auto there = co_await bytesAt(*copy, at, end - at);
-        if (there ? *there != wanted : there.code() == Code::Corrupt) co_return false;
+        if (there ? *there != wanted : there.code() == Code::Corrupt || there.code() == Code::Io) co_return false;
         CO_TRY_OK(there);
         co_await limit_.take(end - at);
     }

@@ -20,8 +20,14 @@ namespace {
 
 constexpr const char *kStateKey = "m", *kMirrorOf = "mirror of ", *kPromoting = "promoting", *kPromoted = "promoted";
 constexpr const char *kMirrorTo = "mirror to ", *kOverwritten = "mirror of what it overwrote";
+constexpr const char* kBeforeComparison = "what a mirror had before it compared the trees";
+constexpr std::array kFaultsOfSnapshot{Code::Stale, Code::Corrupt, Code::Io, Code::TooLarge, Code::OverQuota, Code::NoSpace};
 
-bool has(const SnapshotList& list, SnapshotId id) { return std::ranges::count(list.snapshots, id, &SnapshotInfo::id) > 0; }
+// A cluster that was restored from a backup may have given the number to another snapshot.
+bool has(const SnapshotList& list, const SnapshotInfo& wanted) {
+    return std::ranges::any_of(list.snapshots,
+                               [&](const SnapshotInfo& one) { return one.id == wanted.id && one.name == wanted.name; });
+}
 bool isCopy(const SnapshotInfo& snapshot) { return snapshot.note.starts_with(kMirrorOf); }
 bool isPromotion(const SnapshotInfo& snapshot) { return snapshot.note == kPromoting || snapshot.note == kPromoted; }
 
@@ -35,6 +41,22 @@ SnapshotInfo newest(const SnapshotList& list, const Wanted& wanted) {
 Error needsOverwrite(const VolumeRef& target, const std::string& why) {
     return {Code::Conflict,
             "the target " + target.path + " " + why + "; --overwrite takes a snapshot of it, and then replaces it"};
+}
+
+// Returns the snapshot's name. There is at most one after each complete copy, however often the round fails.
+Task<Result<std::string>> keepBeforeComparison(Client& client, VolumeRef target, SnapshotList list) {
+    SnapshotInfo kept = newest(list, [](const SnapshotInfo& one) { return one.note == kBeforeComparison; });
+    if (kept.id < newest(list, isCopy).id) {
+        CO_TRY(kept, co_await createSnapshotNow(client, target, "overwritten", kBeforeComparison));
+    }
+    co_return kept.name;
+}
+
+// What --overwrite has kept counts only if the volume has had no complete copy since it was last promoted.
+SnapshotInfo stateToPromote(const SnapshotList& list) {
+    const SnapshotInfo complete = newest(list, [](const SnapshotInfo& one) { return isCopy(one) && one.note != kOverwritten; });
+    const SnapshotInfo promoted = newest(list, [](const SnapshotInfo& one) { return one.note == kPromoted; });
+    return complete.id > promoted.id ? complete : newest(list, isCopy);
 }
 
 } // namespace
@@ -66,7 +88,7 @@ Result<> Mirror::store(const State& state) {
 }
 
 Wall Mirror::copiedUpTo() const { return load().done.taken; }
-bool Mirror::hasBegun() const { return load().pending.id != SnapshotId{}; }
+SnapshotId Mirror::unfinished() const { return load().pending.id; }
 
 // After an interruption, only the end of the round can tell the mirror's own changes from those of others.
 Task<Result<>> Mirror::checkTarget(SnapshotList list, bool interrupted) {
@@ -106,14 +128,18 @@ Task<Result<>> Mirror::begin(State& state, MirrorOptions options, MirrorRound& r
         co_return store(state);
     }
     CO_TRY_OK(co_await checkTarget(there, interrupted));
-    const bool based = has(here, state.done.id) && newest(there, isCopy).id == state.done_there && !options.verify;
-    if (has(here, state.pending.id)) {
-        state.incremental = state.incremental && based;
-        co_return store(state);
-    }
+    const SnapshotInfo twin = newest(there, isCopy);
+    const bool based = has(here, state.done) && twin.id == state.done_there && !options.verify;
+    const bool goes_on = has(here, state.pending);
     state.pair = pair;
-    state.incremental = based && !interrupted;
-    CO_TRY(state.pending, co_await createSnapshotNow(source_, from_, "mirror", sourceNote_));
+    state.incremental = based && (goes_on ? state.incremental : !interrupted);
+    // A comparison undoes all that differs. The source may have been restored from an older backup, and after an interruption the
+    // target may have changes by others.
+    const auto isOriginal = [&](const SnapshotInfo& one) { return one.note == sourceNote_ && twin.name.starts_with(one.name); };
+    if (!state.incremental && twin.note == targetNote_ && (interrupted || std::ranges::none_of(here.snapshots, isOriginal))) {
+        CO_TRY(round.overwritten, co_await keepBeforeComparison(target_, to_, there));
+    }
+    if (!goes_on) { CO_TRY(state.pending, co_await createSnapshotNow(source_, from_, "mirror", sourceNote_)); }
     co_return store(state);
 }
 
@@ -182,8 +208,7 @@ Task<Result<MirrorRound>> Mirror::round(MirrorOptions options, Tally& tally) {
     CO_TRY_OK(co_await begin(state, options, round));
     const auto twin = co_await copy(state, options, round, tally);
     // The fault may lie in this snapshot. Without it, the next round takes a new one, and compares the trees.
-    if (twin.code() == Code::Stale || twin.code() == Code::Corrupt || twin.code() == Code::Io || twin.code() == Code::TooLarge)
-        (void)co_await deleteSnapshot(source_, from_, state.pending.name);
+    if (std::ranges::count(kFaultsOfSnapshot, twin.code()) > 0) (void)co_await deleteSnapshot(source_, from_, state.pending.name);
     CO_TRY_OK(twin);
     round.snapshot = state.done = std::exchange(state.pending, {});
     state.done_there = twin->id;
@@ -202,7 +227,7 @@ std::string purposeOf(const SnapshotInfo& snapshot) {
 
 Task<Result<Promoted>> promoteMirror(Client& client, VolumeRef volume, Tally& tally) {
     CO_TRY(const SnapshotList list, co_await listSnapshots(client, volume));
-    const SnapshotInfo copy = newest(list, isCopy), promotion = newest(list, isPromotion);
+    const SnapshotInfo copy = stateToPromote(list), promotion = newest(list, isPromotion);
     if (copy.id == SnapshotId{}) co_return Error(Code::Invalid, volume.path + " has no complete copy of a mirror");
     if (promotion.id > copy.id && promotion.note == kPromoted)
         co_return Error(Code::Exists, volume.path + " is promoted already");

@@ -38,7 +38,8 @@ public:
     // When the snapshot of the last complete round was taken; 0: there is none.
     Wall copiedUpTo() const;
     // A round is unfinished, and the next one goes on with it.
-    bool hasBegun() const;
+    bool hasBegun() const { return unfinished() != SnapshotId{}; }
+    SnapshotId unfinished() const; // its snapshot in the source
 
 private:
     struct State;

@@ -202,6 +202,55 @@ TEST_F(Mirrors, VerifyFindsBytesThatDifferUnderTheSameSizeAndTime) {
     EXPECT_EQ(last->mended, 1u);
 }
 
+TEST_F(Mirrors, AHalfCopiedEditIsNotTakenForEqualAfterTheStateIsLost) {
+    constexpr u64 kEdited = 300; // pages, which need two edits of the target
+    ASSERT_TRUE(w.put("/v/f", World::bytes(2 * kEdited * kPage)));
+    expectEqualAfterARound();
+    for (u64 n = 0; n < kEdited; n++) overwrite("/v/f", 2 * n * kPage, "new");
+    const auto generation = [&] { return w.run(w.fs.stat("/copy/f")).value().generation; };
+    const Generation before = generation();
+    for (u64 requests = 1; generation() == before; requests++) ASSERT_FALSE(round({}, requests));
+    ASSERT_TRUE(state.replace("", "\xff", {}));
+    expectEqualAfterARound({.overwrite = true});
+}
+
+TEST_F(Mirrors, ASourceThatHasGoneBackInTimeDoesNotCostTheNewerCopy) {
+    ASSERT_TRUE(w.put("/v/today", "work"));
+    expectEqualAfterARound();
+    ASSERT_EQ(w.remove(last->snapshot.name), Code::Ok); // as after the restore of yesterday's backup
+    ASSERT_TRUE(w.run(w.fs.unlink("/v/today")));
+    expectEqualAfterARound();
+    const std::string kept = last->overwritten;
+    ASSERT_NE(kept, "");
+    expectEqualAfterARound();
+    EXPECT_EQ(last->overwritten, "");
+    EXPECT_EQ(w.get("/copy/.snapshots/" + kept + "/today").value(), "work");
+}
+
+TEST_F(Mirrors, AFileOverTheTargetsQuotaStopsItOnlyUntilThatFileIsRemoved) {
+    Policy quota;
+    quota.quota_bytes = 1u << 20;
+    quota.quota_root = copy.id;
+    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(copy.id, quota)));
+    expectEqualAfterARound({.overwrite = true});
+    ASSERT_TRUE(w.put("/v/huge", World::bytes(4u << 20)));
+    ASSERT_EQ(round().code(), Code::OverQuota);
+    ASSERT_TRUE(w.put("/copy/theirs", "valuable"));
+    ASSERT_TRUE(w.run(w.fs.unlink("/v/huge")));
+    ASSERT_NO_FATAL_FAILURE(expectEqualAfterARound());
+    EXPECT_EQ(w.get("/copy/.snapshots/" + last->overwritten + "/theirs").value(), "valuable");
+}
+
+TEST_F(Mirrors, APromotionDuringAnOverwriteChoosesTheLastCompleteCopy) {
+    ASSERT_TRUE(w.put("/v/f", "good"));
+    expectEqualAfterARound();
+    ASSERT_TRUE(w.put("/copy/f", "damaged"));
+    for (u64 requests = 1; !client::Mirror(w.client, w.volume, w.client, copy, state).hasBegun(); requests++)
+        ASSERT_FALSE(round({.overwrite = true}, requests));
+    ASSERT_TRUE(w.run(client::promoteMirror(w.client, copy, tally)));
+    EXPECT_EQ(w.get("/copy/f").value(), "good");
+}
+
 TEST_F(Mirrors, ItKeepsToItsBandwidth) {
     ASSERT_TRUE(w.put("/v/f", World::bytes(4u << 20)));
     expectEqualAfterARound({.bytes_per_s = 1u << 20});

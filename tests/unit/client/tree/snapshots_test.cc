@@ -171,6 +171,7 @@ TEST_F(Snapshots, ARestoreWorksBelowQuotas) {
     const InodeId dir = w.run(w.fs.mkdir("/v/alice", 0755, {})).value().inode;
     Policy quota;
     quota.quota_bytes = 1u << 30;
+    quota.quota_root = dir;
     ASSERT_TRUE(w.run(w.client.metadata.setPolicy(dir, quota)));
     ASSERT_TRUE(w.put("/v/alice/f", large));
     const Tree then = w.tree("/v");
