@@ -66,8 +66,9 @@ install_for_tests() {
     fi
     # Debian 12's boto3 is too old to send checksums in trailers, and s3fs needs a botocore of its own choice.
     pip_into s3-clients "the tests of the S3 gateway" boto3==1.45.8 botocore==1.45.8
-    pip_into s3-data-clients "their tests" s3fs==2026.9.0 aiobotocore==3.10.0 pyarrow==27.0.0
-    pip_into python-clients "the tests of the Python package" fsspec==2026.9.0 pandas==3.1.2 pyarrow==27.0.0 dask==2026.11.0 pytest==9.2.0
+    # pyarrow would refuse the NumPy of Debian 12, if that is installed.
+    pip_into s3-data-clients "their tests" s3fs==2026.9.0 aiobotocore==3.10.0 pyarrow==27.0.0 numpy==2.4.6
+    pip_into python-clients "the tests of the Python package" fsspec==2026.9.0 pandas==3.1.2 pyarrow==27.0.0 numpy==2.4.6 dask==2026.11.0 pytest==9.2.0
 }
 
 # This changes nothing on the machine itself.

@@ -169,8 +169,9 @@ bool Services::away(BlockServiceId service) {
     const bool dead = s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
     const u64 patience = dead || h.givenUp ? 0 : h.refuses ? patience_.refused_ns : patience_.silent_ns;
     if (now - h.failing_since.value < patience) return false;
-    if (now - std::max(h.probed.value, h.failing_since.value) >= kProbeAway) startProbe(service, h);
-    return true;
+    if (now - std::max(h.probed.value, h.failing_since.value) < kProbeAway) return true;
+    startProbe(service, h);
+    return dead || !h.refuses; // A server that refused the connection may be back by now, and asking it costs no wait.
 }
 
 void Services::giveUp(BlockServiceId service) {

@@ -129,11 +129,12 @@ def errors_are_the_usual_ones_and_lose_nothing():
             (FileExistsError, fs.open, "/errors/f", "xb"), (FileExistsError, fs.makedirs, "/errors/f", True), (IsADirectoryError, fs.rm, "/errors"),
             (OSError, fs.rmdir, "/errors"), (OSError, fs.cp, "/errors/f", "/errors/f"), (TypeError, fs.pipe_file, "/errors/f", "text"),
             (ValueError, fs.rm_file, "/errors/f\0g"), (ValueError, fs.open, "/errors/f", "rwb"),
-            (FileNotFoundError, fs.rm, "", True), (FileNotFoundError, connect(auto_mkdir=False).touch, "/errors/a/b")):
+            (FileNotFoundError, fs.rm, "", True), (OSError, fs.rm, "/errors/.", True), (FileNotFoundError, connect(auto_mkdir=False).touch, "/errors/a/b")):
         with raises(kind):
             call(*arguments)
     assert fs.cat("/errors/f") == b"kept"
     fs.pipe({"/errors/a[1]": memoryview(b"abcd")[::2], "/errors/a1": b"stays"})
+    assert fs.cat(fs.ls("/errors")) == {"/errors/a[1]": b"ac", "/errors/a1": b"stays", "/errors/f": b"kept"}
     fs.mv(["/errors/a[1]"], "/errors/moved")
     assert fs.cat("/errors/moved") == b"ac" and fs.cat("/errors/a1") == b"stays"
     fs.pipe(twins := {"/errors/1/data": b"1", "/errors/2/data": b"2"})
@@ -281,6 +282,9 @@ def another_process_uses_a_pickled_file_system_and_file():
         f.read(4)
         script = "import pickle, sys; fs, f = pickle.load(sys.stdin.buffer); print(fs.size('/pickled'), f.read())"
         assert run(sys.executable, "-c", script, input=pickle.dumps((fs, f)), env=PYTHON_ENV).stdout == b"10 b'456789'\n"
+        cluster().skua("put", "/pickled", input=b"another file")
+        with raises(OSError, "replaced"):
+            pickle.loads(pickle.dumps(f))
     with fs.open("/pickled", "ab") as f, raises(TypeError):
         pickle.dumps(f)
 
@@ -300,6 +304,25 @@ def other_threads_run_while_one_waits_and_a_timeout_is_no_missing_file():
         assert waiting.is_alive()
     waiting.join()
     assert found == [True] and hasty.exists("/waited")
+
+
+@promise
+def missing_disks_are_decoded_or_reported_and_the_first_read_after_their_return_works():
+    import_skuafs()
+    with Cluster(disks=6, shards=1) as c:
+        fs = connect(config=c.env["SKUA_CONFIG"], timeout=2)
+        c.skua("put", "/f", input=DATA)
+        names = [f"blocks-{n}" for n in range(6)]
+        for name in names[:2]:
+            c.kill(name)
+        assert connect(config=c.env["SKUA_CONFIG"]).cat("/f") == DATA
+        for name in names[2:]:
+            c.kill(name)
+        with raises(OSError):
+            fs.cat(["/f"], on_error="omit")
+        c.cluster("start", *names)
+        time.sleep(1)       # For so long, a client trusts what it has last heard.
+        assert c.skua("cat", "/f").stdout == DATA == fs.cat("/f")
 
 
 @promise

@@ -30,5 +30,5 @@ libraries="libc6 (>= $(objdump -T "$root/usr/bin/skua" "$root"/usr/libexec/skua/
 sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" -e "s/@LIBRARIES@/$libraries/" \
     -e "s/@KIB@/$(du -sk --exclude=DEBIAN "$root" | cut -f1)/" "$parts/control" > "$root/DEBIAN/control"
 (cd "$root" && find usr -type f -print0 | sort -z | xargs -0 md5sum) > "$root/DEBIAN/md5sums"
-dpkg-deb --root-owner-group -Zxz -z3 --build "$root" "$deb" > /dev/null
+dpkg-deb --root-owner-group -Zzstd -z3 --build "$root" "$deb" > /dev/null
 echo "$deb"

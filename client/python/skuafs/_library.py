@@ -150,7 +150,7 @@ class _Signals:
     def _end(self) -> None:
         """The interpreter may destroy the generator before it closes the last files."""
         self._ended = True
-        _on_wait(_GiveUp(), None)
+        _on_wait(_GiveUp(0), None)
 
     # Handlers run as soon as any Python code does. Unlike a function, a generator resumes inside its `try`.
     def _watch(self) -> Generator[int, object, None]:

@@ -165,7 +165,7 @@ class SkuaFile(io.BufferedIOBase):
 
 class _Reader(io.BufferedReader, SkuaFile):  # type: ignore[misc]
     def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
-        return _reopened, (self.fs, self.path, self.tell())
+        return _reopened, (self.fs, self.path, self.tell(), self.raw._identity)
 
     def read(self, size: int | None = -1) -> bytes:
         # BufferedReader would collect the rest in small pieces, or allocate all of a `size` that lies far behind the end.
@@ -193,7 +193,10 @@ def open_file(fs: SkuaFileSystem, connection: Connection, path: str, mode: str, 
     return file
 
 
-def _reopened(fs: SkuaFileSystem, path: str, position: int) -> SkuaFile:
+def _reopened(fs: SkuaFileSystem, path: str, position: int, identity: tuple[int, ...]) -> SkuaFile:
     file: SkuaFile = fs.open(path, "rb")
+    if file.raw._identity != identity:
+        file.close()
+        raise OSError(errno.ESTALE, "the file was replaced since it was pickled", path)
     file.seek(position)
     return file

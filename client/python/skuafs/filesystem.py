@@ -28,6 +28,7 @@ Path = Union[str, "os.PathLike[str]"]
 T = TypeVar("T")
 Info = dict[str, Any]
 _RANGES_AT_ONCE, _ENTRIES_AT_ONCE, _LONGEST_VALUE = 1024, 256, 64 << 10
+_OUTAGES = errno.ETIMEDOUT, errno.EIO, errno.ENOTCONN  # Callers of cat() would take the files for missing.
 
 
 class Version(NamedTuple):
@@ -72,7 +73,7 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
             raise TypeError(f"SkuaFileSystem has no option {min(unknown)!r}; it has config, timeout and auto_mkdir")
         super().__init__()
         self.auto_mkdir = auto_mkdir
-        self._connection = _library.shared_connection(None if config is None else os.fspath(config), timeout)
+        self._connection = _library.shared_connection(None if config is None else os.path.expanduser(config), timeout)
         self._call = self._connection.call
 
     @classmethod
@@ -193,6 +194,8 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def rm(self, path: Path | list[Path], recursive: bool = False, maxdepth: int | None = None) -> None:
         """It removes a symbolic link itself. Past versions keep what it removes for a while."""
         for match in reversed(self._matches(path)):
+            if posixpath.basename(match) in (".", ".."):
+                raise OSError(errno.EINVAL, "the path must end with a name", match)
             self._remove(match, (maxdepth or TO_THE_END) if recursive else None)
 
     def _matches(self, path: Path | list[Path]) -> list[str]:
@@ -307,7 +310,9 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """Reads many files at once."""
         if isinstance(path, list) and not path:
             return {}
-        paths = self.expand_path(path, recursive=recursive, **kwargs)
+        paths = self._matches(path)
+        if recursive:
+            paths = sorted({name for top in paths for name in self.find(top, kwargs.get("maxdepth")) or [top]})
         if not isinstance(path, list) and paths == [self._strip_protocol(path)] and not recursive:
             return self.cat_file(paths[0], start, end)
         read = zip(paths, self.cat_ranges(paths, start, end))
@@ -331,7 +336,7 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         results: list[bytes | OSError] = []
         for first in range(0, len(wanted), _RANGES_AT_ONCE):
             for one in self._read_many(wanted[first:first + _RANGES_AT_ONCE]):
-                if isinstance(one, TimeoutError) or (isinstance(one, OSError) and on_error != "return"):
+                if isinstance(one, OSError) and (on_error != "return" or one.errno in _OUTAGES):
                     raise one
                 results.append(one)
         return results
