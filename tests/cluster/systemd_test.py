@@ -117,6 +117,20 @@ def a_further_shard_server_runs_as_a_service_of_its_own():
 
 
 @promise
+def a_mirror_runs_as_a_service_and_goes_on_after_a_restart():
+    machine = with_cluster()
+    machine.sh("""skua volume create /lab; skua volume create /copy; echo first | skua put /lab/f
+                  skua admin key add mirror --rights policy,purge -o /etc/skua/mirror.conf; chown skua /etc/skua/mirror.conf
+                  echo 'MIRROR=/lab --config /etc/skua/mirror.conf --to /etc/skua/mirror.conf:/copy --every 1s' > /etc/skua/mirror-lab.env
+                  systemctl enable --now skua-mirror@lab""")
+    wait_for(lambda: machine.sh("skua cat /copy/f", check=False) == "first\n", 60, "the first copy")
+    restart(machine)
+    machine.sh("echo second | skua put /lab/f")
+    wait_for(lambda: machine.sh("skua cat /copy/f", check=False) == "second\n", 90, "a round after the restart")
+    machine.sh("systemctl disable --now skua-mirror@lab")
+
+
+@promise
 def servers_start_at_boot_and_again_after_a_crash():
     machine = with_cluster()
     for service in ("skua-shard", "skua-blocks"):
