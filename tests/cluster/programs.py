@@ -13,9 +13,8 @@ PYTHON_ENV = {"PYTHONPATH": f"{ROOT}/client/python:{CLIENTS}", "SKUA_LIBRARY": f
 
 def compile_c(source, folder):
     program = f"{folder}/{os.path.basename(source).removesuffix('.c')}"
-    compiler = ("gcc",) if BUILD.endswith("-gcc") else ("clang++-19" if SANITIZER else "clang-19", "-fuse-ld=lld-19")
-    run(*compiler, "-x", "c", "-std=gnu99", "-O2", "-g", "-Wall", "-Wextra", "-Werror", "-pthread",
-        *([f"-fsanitize={SANITIZER}"] if SANITIZER else []), f"-I{ROOT}/client/api", source, "-o", program,
+    run("clang++-19" if SANITIZER else "clang-19", "-x", "c", "-std=gnu99", "-O2", "-g", "-Wall", "-Wextra", "-Werror", "-pthread",
+        *([f"-fsanitize={SANITIZER}"] if SANITIZER else []), f"-I{ROOT}/client/api", source, "-o", program, "-fuse-ld=lld-19",
         f"-L{BUILD}", f"-Wl,-rpath,{BUILD}", "-lskua")
     return program
 
