@@ -253,6 +253,20 @@ def a_program_that_just_ends_keeps_its_writes_and_delays_nobody():
 
 
 @promise
+def the_interpreter_does_not_end_under_a_thread_that_closes_its_file_late_as_pyarrow_does():
+    connect().pipe("/late", b"x")
+    script = """if True:
+        import atexit, time
+        atexit.register(lambda: print(f.closed or time.monotonic() - ended >= 1))     # It runs after the handlers of skuafs.
+        import skuafs, threading
+        f, has_read = skuafs.SkuaFileSystem().open("/late"), threading.Event()
+        threading.Thread(target=lambda: (f.read(), has_read.set(), time.sleep(0.2), f.close()), daemon=True).start()
+        has_read.wait()
+        ended = time.monotonic()"""
+    assert run(sys.executable, "-c", script, env=cluster().env | PYTHON_ENV).stdout == b"True\n"
+
+
+@promise
 def an_interrupted_append_is_not_repeated():
     fs = connect()
     f = fs.open("/appended", "ab")

@@ -1,10 +1,13 @@
 """Open files."""
 from __future__ import annotations
 
+import atexit
 import errno
 import io
 import operator
 import os
+import threading
+import time
 from typing import TYPE_CHECKING, Any
 
 from . import _library
@@ -17,6 +20,15 @@ _FLAGS = {"r": 0, "w": os.O_CREAT | os.O_TRUNC, "a": os.O_CREAT | os.O_APPEND, "
 # The library reads ahead by itself, so this buffer only saves calls.
 _READ_BUFFER, _WRITE_BUFFER = 32 << 10, 1 << 20
 _ALLOCATED_BLINDLY = 16 << 20
+_read_by_threads: set[int] = set()  # open files
+
+
+@atexit.register
+def _let_threads_close() -> None:
+    """pyarrow closes a file on a thread of its own after the read has returned, and aborts if the interpreter ends meanwhile."""
+    until = time.monotonic() + 1
+    while _read_by_threads and time.monotonic() < until:
+        time.sleep(0.02)
 
 
 def flags_of(mode: str) -> int:
@@ -92,6 +104,8 @@ class RawFile(io.RawIOBase):
     def readinto(self, buffer: Any) -> int:
         with memory_of(buffer, writable=True) as (address, size):
             got = self.call("read", address, size, self.tell())
+        if threading.get_ident() != threading.main_thread().ident:
+            _read_by_threads.add(self._file)
         self._position += got
         return got
 
@@ -113,8 +127,11 @@ class RawFile(io.RawIOBase):
     def close(self) -> None:
         file, self._file = self._file, 0
         super().close()
-        if file and self._pid == os.getpid():
-            self._connection.call("close", file, path=self.name)
+        try:
+            if file and self._pid == os.getpid():
+                self._connection.call("close", file, path=self.name)
+        finally:
+            _read_by_threads.discard(file)
 
 
 class SkuaFile(io.BufferedIOBase):
