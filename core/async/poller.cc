@@ -56,7 +56,11 @@ int transfer(const io_uring_sqe& e) {
             call(e.fd, several ? pointerOf<iovec>(e.addr) : &one, several ? static_cast<int>(e.len) : 1, offset, e.rw_flags));
     };
     const int result = at(static_cast<off_t>(e.off));
-    return result == -ESPIPE ? at(-1) : result;
+    if (result != -EOPNOTSUPP || e.rw_flags != RWF_DSYNC) return result == -ESPIPE ? at(-1) : result;
+    io_uring_sqe plain = e; // An emulator such as qemu-user has no writes with flags.
+    plain.rw_flags = 0;
+    const int written = transfer(plain);
+    return written < 0 || ::fdatasync(e.fd) == 0 ? written : -errno;
 }
 
 bool blocks(const io_uring_sqe& e) {
