@@ -36,7 +36,7 @@ private:
     std::shared_ptr<Handle> handle_;
 };
 
-// Whoever gets a lock must see what its last holder has done to any file.
+// A program that gets a lock must see what its last holder has done to any file.
 class CatchingUp final : public vfs::Front {
 public:
     explicit CatchingUp(client::Client& client) : client_(client) {}
