@@ -185,9 +185,10 @@ Task<Result<Run>> FileReader::runAt(u64 offset) {
 }
 
 Task<> FileReader::runChunk(std::shared_ptr<Chunk> chunk) {
-    TaskGroup rows;
-    for (Chunk::Part& part : chunk->parts) rows.spawn(chunk->read(part));
-    (void)co_await rows.all();
+    TaskGroup others;
+    for (std::size_t n = 0; n + 1 < chunk->parts.size(); n++) others.spawn(chunk->read(chunk->parts[n]));
+    co_await chunk->read(chunk->parts.back());
+    if (others.running() > 0) co_await others.all();
     chunk->done.set();
     co_return Ok{};
 }

@@ -19,10 +19,11 @@ u64 smallCostOf(const Extent& extent) { return takesPiece(extent.to - extent.fro
 
 std::vector<ExtentPtr> BlockCache::find(const BlockId& id, u32 from, u32 to) const {
     std::vector<ExtentPtr> found;
-    for (auto it = entries_.upper_bound({id, from}); it != entries_.end(); ++it) {
+    for (auto it = entries_.upper_bound({id, from}); it != entries_.end() && it->first.first == id; ++it) {
         const ExtentPtr& extent = *it->second.place;
-        if (extent->id != id || extent->from >= to) break;
+        if (extent->from >= to) break;
         found.push_back(extent);
+        if (extent->to >= to) break; // Looking at the next one would cost three misses of the processor's cache.
     }
     return found;
 }

@@ -32,7 +32,7 @@ Task<Result<Pages>> SlotReader::read(const Request& request) {
     const ReadPlanner::Request asked{request.id,     request.row.length,        request.offset,
                                      request.length, request.shared != nullptr, sums != nullptr};
     ReadPlan plan = planner_.plan(asked, loadingBytes_);
-    if (missing(request, plan).empty()) plan.cached = true;
+    plan.cached = plan.cached || missing(request, plan).empty();
     auto pages = co_await gather(request, plan, sums);
     if (pages || !plan.cached) co_return pages;
     // The fault may lie in the cache, or in pages that were only read along.
