@@ -83,11 +83,6 @@ Task<Result<>> checkVolume(Request& request) { return client::checkOwnVolume(req
 Task<Result<>> closeEverything(Request& request) { return request.session->closeAll(request); }
 Task<Result<>> closeHandle(Request& request, skua_file file) { return request.session->close(request, file); }
 
-std::shared_ptr<Engine> presentEngine(const skua_fs& fs) {
-    const std::lock_guard hold(connections().lock);
-    return fs.engine;
-}
-
 void release(skua_fs* fs, std::chrono::milliseconds patience) {
     {
         const std::lock_guard hold(connections().lock);
@@ -100,6 +95,11 @@ void release(skua_fs* fs, std::chrono::milliseconds patience) {
 }
 
 } // namespace
+
+std::shared_ptr<Engine> presentEngine(const skua_fs& fs) {
+    const std::lock_guard hold(connections().lock);
+    return fs.engine;
+}
 
 std::shared_ptr<Engine> engineOf(skua_fs& fs) {
     const std::lock_guard hold(connections().lock);
@@ -115,10 +115,7 @@ skua_file openHandle(skua_fs* fs, Task<Result<>> (*work)(Request&, std::string, 
     const skua_file number = ++last;
     const int outcome = perform(fs, work, path, number, flags, mode);
     if (outcome == 0) return number;
-    if (fs && path) {
-        if (const auto engine = presentEngine(*fs))
-            engine->give(std::make_shared<RequestFor<Ok, skua_file>>(engine->caller(), closeHandle, number));
-    }
+    if (fs && path) performLater(*fs, closeHandle, number);
     return outcome;
 }
 

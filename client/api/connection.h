@@ -14,6 +14,8 @@ namespace skua::api {
 
 // It starts one if this process has none that runs.
 std::shared_ptr<Engine> engineOf(skua_fs& fs);
+// It may be null, or have ended.
+std::shared_ptr<Engine> presentEngine(const skua_fs& fs);
 inline int missingArgument() { return fail(EINVAL, "an argument is NULL"); }
 inline int unknownFlags() { return fail(EINVAL, "this call has no such flags"); }
 
@@ -66,6 +68,13 @@ template <class... P, class... A>
 int perform(skua_fs* fs, Task<Result<>> (*work)(Request&, P...), A... arguments) noexcept {
     Ok nothing;
     return performInto(nothing, fs, work, std::move(arguments)...);
+}
+
+// Undoes what a failed call has begun. Nobody waits for that, and it starts no engine.
+template <class... P, class... A>
+void performLater(skua_fs& fs, Task<Result<>> (*work)(Request&, P...), A... arguments) {
+    if (const auto engine = presentEngine(fs))
+        engine->give(std::make_shared<RequestFor<Ok, P...>>(engine->caller(), work, std::move(arguments)...));
 }
 
 // Runs `work`, which opens a handle under the number that it gets. It returns that number, or an error.

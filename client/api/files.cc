@@ -84,7 +84,9 @@ skua_file skua_open(skua_fs* fs, const char* path, int flags, uint32_t mode) {
 int64_t skua_read(skua_fs* fs, skua_file file, void* buffer, size_t size, uint64_t offset) {
     if (!buffer && size > 0) return missingArgument();
     offset = std::min(offset, kMaxFileSize);
+    LongCall call;
     for (std::size_t done = 0;;) {
+        if (const int failed = call.interrupted()) return failed;
         const std::size_t step = std::min(size - done, kReadStep), end = done + step;
         std::vector<Buffer> pieces;
         if (const int failed = performInto(pieces, fs, readStep, file, offset + done, step)) return failed;
@@ -97,7 +99,9 @@ int64_t skua_write(skua_fs* fs, skua_file file, const void* buffer, size_t size,
     if (!buffer && size > 0) return missingArgument();
     if (const int failed = checkRange(offset, size)) return failed;
     std::size_t done = 0;
+    LongCall call;
     do {
+        if (const int failed = call.interrupted()) return failed;
         const std::string_view step(static_cast<const char*>(buffer) + done, std::min(size - done, kWriteStep));
         if (const int failed = perform(fs, writeStep, file, offset + done, size == 0 ? Buffer() : Buffer::copyOf(step)))
             return failed;

@@ -1,6 +1,5 @@
 #include "client/api/kept_memory.h"
 
-#include <malloc.h>
 #include <algorithm>
 #include <cstdlib>
 #include <new>
@@ -21,21 +20,20 @@ KeptMemory::~KeptMemory() {
 }
 
 void* KeptMemory::allocate(std::size_t size) {
-    const std::size_t steps = (size - 1) / kStep + 1;
-    if (steps >= kLists) return std::malloc(size);
-    List& list = lists_[steps];
-    if (!list.first) return std::malloc(steps * kStep);
-    list.bytes -= steps * kStep;
-    bytes_ -= steps * kStep;
+    if (!keeps(size) || !lists_[size / kStep].first) return std::malloc(size);
+    List& list = lists_[size / kStep];
+    list.bytes -= size;
+    bytes_ -= size;
+    __builtin_prefetch(list.first->next);
     return std::exchange(list.first, list.first->next);
 }
 
-void KeptMemory::release(void* memory) {
-    const std::size_t steps = malloc_usable_size(memory) / kStep;
-    if (steps == 0 || steps >= kLists || lists_[steps].bytes >= kMostInList || bytes_ >= kMost) return std::free(memory);
-    lists_[steps].first = new (memory) Link{lists_[steps].first};
-    lists_[steps].bytes += steps * kStep;
-    bytes_ += steps * kStep;
+void KeptMemory::release(void* memory, std::size_t size) {
+    if (!memory || !keeps(size) || lists_[size / kStep].bytes >= kMostInList || bytes_ >= kMost) return std::free(memory);
+    List& list = lists_[size / kStep];
+    list.first = new (memory) Link{list.first};
+    list.bytes += size;
+    bytes_ += size;
 }
 
 } // namespace skua::api
@@ -49,10 +47,10 @@ void* operator new(std::size_t size) {
     return memory;
 }
 
-void operator delete(void* memory) noexcept {
-    if (auto* const kept = skua::api::keptByThisThread) kept->release(memory);
+void operator delete(void* memory) noexcept { std::free(memory); }
+
+void operator delete(void* memory, std::size_t size) noexcept {
+    if (auto* const kept = skua::api::keptByThisThread) kept->release(memory, size);
     else std::free(memory);
 }
-
-void operator delete(void* memory, std::size_t) noexcept { operator delete(memory); }
 #endif

@@ -17,10 +17,12 @@ public:
 
     // All memory comes from malloc(), so any thread may free() it.
     void* allocate(std::size_t size);
-    void release(void* memory);
+    // `size` is the one that it was allocated with.
+    void release(void* memory, std::size_t size);
 
 private:
-    static constexpr std::size_t kStep = 64, kLists = 64, kMostInList = 512u << 10, kMost = 8u << 20;
+    static constexpr std::size_t kStep = 8, kLists = 512, kMostInList = 512u << 10, kMost = 8u << 20;
+    static bool keeps(std::size_t size) { return size != 0 && size % kStep == 0 && size / kStep < kLists; }
     struct Link {
         Link* next;
     };
@@ -28,7 +30,7 @@ private:
         Link* first = nullptr;
         std::size_t bytes = 0;
     };
-    std::array<List, kLists> lists_{}; // The pieces of list n have at least n steps.
+    std::array<List, kLists> lists_{}; // The pieces of list n have n steps.
     std::size_t bytes_ = 0;
 };
 

@@ -22,6 +22,8 @@ bool programGivesUp() {
     return yes;
 }
 
+int wasInterrupted() { return fail(EINTR, "the call was interrupted"); }
+
 int errnoOf(const Error& error) {
     if (error.code == Code::Unavailable || error.code == Code::NotLeader) return ETIMEDOUT;
     // The file system has no code for these two.
@@ -70,10 +72,18 @@ int Request::await() {
         hold.lock();
         if (!enough) continue;
         gone_ = true;
-        return fail(EINTR, "the call was interrupted");
+        return wasInterrupted();
     }
     finished_.wait(hold, done);
     return errnum_ == 0 ? 0 : fail(errnum_, message_);
+}
+
+int LongCall::interrupted() {
+    if (!giveUp || askingToGiveUp) return 0;
+    const auto now = std::chrono::steady_clock::now();
+    if (now - asked_ < kAskEvery) return 0;
+    asked_ = now;
+    return programGivesUp() ? wasInterrupted() : 0;
 }
 
 } // namespace skua::api

@@ -1,11 +1,12 @@
 // Request: one call of a program, which the program's thread waits for and an Engine's thread works on.
 //
-// The program may stop waiting (skua_on_wait). So the work owns copies of its arguments, and touches the program's memory only
-// inside whileWanted().
+// The program may stop waiting (skua_on_wait). So the work owns copies of its arguments, and never touches the program's
+// memory.
 #pragma once
 
 #include <pthread.h>
 #include <atomic>
+#include <chrono>
 #include <condition_variable>
 #include <mutex>
 #include "client/vfs/front.h"
@@ -33,11 +34,6 @@ public:
     virtual Task<Result<>> work() = 0;
     bool gone() const override { return gone_; }
     bool interrupted() const override { return gone_ || (closing && *closing); }
-    template <class F>
-    void whileWanted(F use) {
-        const std::lock_guard hold(lock_);
-        if (!gone_) use();
-    }
     // An error for which the file system has no code of its own.
     Error refuse(int errnum, std::string_view why) {
         errnum_ = errnum;
@@ -63,6 +59,16 @@ private:
     bool done_ = false;              // guarded by lock_
     int errnum_ = 0;
     std::string message_;
+};
+
+// A call that consists of many requests can take long although each of them is quick. It asks the program between them.
+class LongCall {
+public:
+    // Returns -EINTR if it is time to ask, and the program gives up. Otherwise it returns 0.
+    int interrupted();
+
+private:
+    std::chrono::steady_clock::time_point asked_ = std::chrono::steady_clock::now();
 };
 
 // Sets this thread's message, and returns -errnum.

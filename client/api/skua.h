@@ -55,7 +55,7 @@ int skua_connect(const char* config, const char* options, skua_fs** fs);
 /* Closes the files that are still open, and frees the connection even if that fails. No other call may be using `fs`. */
 int skua_disconnect(skua_fs* fs);
 
-/* While a call of this thread waits, it calls give_up(context) every 50 ms. If the result is not 0, the call returns -EINTR and
+/* While a call of this thread waits or moves data, it calls give_up(context) every 50 ms. If the result is not 0, the call returns -EINTR and
  * no longer uses the caller's memory. A change that it has begun may still take effect. NULL removes the function. */
 void skua_on_wait(int (*give_up)(void* context), void* context);
 
@@ -87,6 +87,12 @@ struct skua_range {
 /* Reads all ranges, many at a time and in any order. It returns 0, or the error of the first range that has failed. The others
  * are read all the same, but after ETIMEDOUT those that have not begun get that error, too. */
 int skua_read_many(skua_fs* fs, struct skua_range* ranges, size_t count);
+/* The same with the caller's own memory for ranges whose buffer is NULL. When the size of such a range is known, this thread calls
+ * allocate(context, range), while other ranges are being read. range->result is the number of bytes that it needs, which may be 0,
+ * and the function sets range->buffer. If that stays NULL, the range fails with ENOMEM. The function must not close the files of
+ * the ranges. The caller frees the buffers, also those of ranges that fail later. */
+int skua_read_many_into(skua_fs* fs, struct skua_range* ranges, size_t count,
+                        void (*allocate)(void* context, struct skua_range* range), void* context);
 /* Frees what a call has allocated for the caller. NULL is allowed. */
 void skua_free(void* memory);
 

@@ -12,7 +12,7 @@ from programs import PYTHON_ENV, SANITIZER, compile_c, examples, require_python
 
 from harness import BUILD, ROOT, Cluster, Skip, main, promise, require_mount, run
 
-PARTS = ("files", "names", "ranges", "locks", "history", "threads") + (() if SANITIZER else ("forks",))   # Sanitizers do not survive that fork.
+PARTS = ("files", "names", "ranges", "memory", "long", "locks", "history", "threads") + (() if SANITIZER else ("forks",))   # Sanitizers do not survive that fork.
 c_program = functools.partial(os.path.join, ROOT, "tests/cluster/c")
 
 
@@ -53,7 +53,8 @@ def the_library_exports_what_the_header_declares_and_nothing_else():
     with open(f"{ROOT}/client/api/skua.h", encoding="utf-8") as f:
         declared = set(re.findall(r"^\w[\w *]* (skua_\w+)\(", f.read(), re.M))
     exported = {line.split()[-1] for line in run("nm", "-D", "--defined-only", f"{BUILD}/libskua.so.1").stdout.decode().splitlines()}
-    assert len(declared) > 30 and exported - {"SKUA_1"} == {f"{name}@@SKUA_1" for name in declared}, exported
+    later = {"skua_read_many_into": "SKUA_2"}
+    assert len(declared) > 30 and exported - {"SKUA_1", *later.values()} == {f"{name}@@{later.get(name, 'SKUA_1')}" for name in declared}, exported
 
 
 @promise

@@ -121,6 +121,58 @@ def many_files_and_ranges_are_read_at_once():
 
 
 @promise
+def a_batch_needs_no_second_copy_of_its_bytes():
+    c = cluster()
+    c.skua("put", "/copies", input=DATA)
+    script = """if True:
+        import resource, skuafs
+        fs = skuafs.SkuaFileSystem()
+        with fs.open("/copies", "r+b") as f:
+            f.truncate(300 << 20)
+        (data,) = fs.cat(["/copies"]).values()
+        print(len(data) >> 20, next(line.split()[1] for line in open("/proc/self/status") if line.startswith("VmHWM")))
+        del data
+        with fs.open("/copies", "r+b") as f:
+            f.truncate(1 << 50)
+        resource.setrlimit(resource.RLIMIT_AS, (8 << 30, 8 << 30))
+        try:
+            fs.cat(["/copies"])
+        except MemoryError:
+            print(len(fs.cat_ranges(["/copies"], 0, 7)[0]))"""
+    mib, peak_kib, afterwards = map(int, run(sys.executable, "-c", script, env=c.env | PYTHON_ENV).stdout.split())
+    assert (mib, afterwards) == (300, 7) and peak_kib < 450 << 10, peak_kib
+
+
+@promise
+def a_read_at_some_place_is_one_request_so_that_nothing_is_read_ahead():
+    fs, sizes = connect(), []
+    fs.pipe("/places", DATA)
+    for mode in ("rb", "r+b"):
+        with fs.open("/places", mode) as f:
+            f.raw.call = lambda name, *rest, call=f.raw.call: (name == "read" and sizes.append(rest[1]), call(name, *rest))[1]
+            f.seek(1_000_001)
+            assert f.read(100_000) == DATA[1_000_001:1_100_001] and f.tell() == 1_100_001
+    assert sizes == [100_000] * 2, sizes
+
+
+@promise
+def the_caches_of_fsspec_work():
+    fs = connect()
+    import fsspec.parquet
+    import pandas
+    fs.pipe("/cached/f", DATA)
+    for kind in ("blockcache", "filecache", "simplecache"):
+        for at in (2_000_000, 5):
+            with fsspec.open(f"{kind}::skua://cached/f", **{kind: {"cache_storage": f"{cluster().scratch}/{kind}"}}) as f:
+                assert f.seek(at) == at and f.read(70_000) == DATA[at:at + 70_000]
+    with fs.open("/cached/f", cache_type="blockcache", block_size=4096) as f:
+        assert f.read(10) == DATA[:10] and f.cache.miss_count == 1 and pickle.loads(pickle.dumps(f)).read() == DATA[10:]
+    pandas.DataFrame({"a": range(1000), "b": range(1000)}).to_parquet("skua://cached/t.parquet")
+    with fsspec.parquet.open_parquet_file("skua://cached/t.parquet", columns=["b"]) as f:
+        assert pandas.read_parquet(f, columns=["b"]).b.sum() == 499_500
+
+
+@promise
 def errors_are_the_usual_ones_and_lose_nothing():
     fs = connect()
     fs.pipe("/errors/f", b"kept")
@@ -379,6 +431,25 @@ def ctrl_c_ends_any_wait_and_other_signals_do_not():
         finally:
             watchdog.cancel()
             python.kill()
+
+
+@promise
+def ctrl_c_ends_a_batch_whose_bytes_keep_coming():
+    connect().pipe("/busy", b"x")
+    script = """if True:
+        import signal, skuafs
+        signal.signal(signal.SIGALRM, signal.default_int_handler)
+        fs, interrupted = skuafs.SkuaFileSystem(), 0
+        for n in range(1, 41):     # Some of the signals come while the library asks Python for memory.
+            try:
+                signal.setitimer(signal.ITIMER_REAL, n / 1000)
+                while True:
+                    assert fs.cat_ranges(["/busy"] * 1000, 0, 1) == [b"x"] * 1000
+            except KeyboardInterrupt:
+                interrupted += 1
+        print(interrupted)"""
+    done = run(sys.executable, "-c", script, env=cluster().env | PYTHON_ENV)
+    assert (done.stdout, done.stderr) == (b"40\n", b""), done
 
 
 main(together=True)

@@ -7,14 +7,16 @@ import ctypes
 import errno
 import os
 import threading
+import types
 import weakref
-from collections.abc import Generator, Iterator
+from collections.abc import Callable, Generator, Iterator
 from ctypes import POINTER, c_char, c_char_p, c_int, c_int64, c_size_t, c_ssize_t, c_uint32, c_uint64, c_void_p
 from typing import Any
 
 NOFOLLOW = 1
 UNLOCK, SHARED, EXCLUSIVE, WAIT = 0, 1, 2, 4
 TO_THE_END = 2**63 - 1
+_HUGE_PAGE, _MADV_HUGEPAGE, _WRITABLE = 2 << 20, 14, 0x200  # The last one is PyBUF_WRITE.
 
 
 class Time(ctypes.Structure):
@@ -52,6 +54,7 @@ class _View(ctypes.Structure):
 
 
 _GiveUp = ctypes.CFUNCTYPE(c_int, c_void_p)
+_Allocate = ctypes.CFUNCTYPE(None, ctypes.py_object, c_void_p)
 _path, _file = c_char_p, c_int64
 # The result, and the arguments after the connection.
 _CALLS: dict[str, tuple[Any, ...]] = {
@@ -62,7 +65,7 @@ _CALLS: dict[str, tuple[Any, ...]] = {
     "write": (c_int64, _file, c_void_p, c_size_t, c_uint64),
     "truncate": (c_int, _file, c_uint64),
     "sync": (c_int, _file),
-    "read_many": (c_int, POINTER(Range), c_size_t),
+    "read_many_into": (c_int, POINTER(Range), c_size_t, _Allocate, ctypes.py_object),
     "lock": (c_int, _file, c_int),
     "stat": (c_int, _path, c_int, POINTER(Stat)),
     "fstat": (c_int, _file, POINTER(Stat)),
@@ -104,6 +107,9 @@ _on_wait = _declare(_skua, "skua_on_wait", None, _GiveUp, c_void_p)
 _get_buffer = _declare(ctypes.pythonapi, "PyObject_GetBuffer", c_int, ctypes.py_object, POINTER(_View), c_int)
 _release_buffer = _declare(ctypes.pythonapi, "PyBuffer_Release", None, POINTER(_View))
 _new_bytes = _declare(ctypes.pythonapi, "PyBytes_FromStringAndSize", ctypes.py_object, c_void_p, c_ssize_t)
+_address_of = _declare(ctypes.pythonapi, "PyBytes_AsString", c_void_p, ctypes.py_object)
+_view_of = _declare(ctypes.pythonapi, "PyMemoryView_FromMemory", ctypes.py_object, c_void_p, c_ssize_t, c_int)
+_advise = _declare(ctypes.CDLL(None), "madvise", c_int, c_void_p, c_size_t, c_int)
 free = _declare(_skua, "skua_free", None, c_void_p)
 
 
@@ -117,13 +123,21 @@ def encode(text: str) -> bytes:
     return os.fsencode(text)
 
 
-def take(address: int, size: int) -> bytes:
-    """The bytes that the library has allocated, which are freed. ctypes.string_at() would end at 2 GiB."""
-    try:
-        data: bytes = _new_bytes(address, size)
-        return data
-    finally:
-        free(address)
+def blank_bytes(size: int) -> tuple[bytes, int]:
+    """New bytes and their address. The caller fills them before anybody else sees them."""
+    blank: bytes = _new_bytes(None, size)
+    address: int = _address_of(blank)
+    if size >= 2 * _HUGE_PAGE:  # Touching fresh memory in small pages takes longer than reading its bytes from the cluster.
+        gap = -address % _HUGE_PAGE
+        _advise(address + gap, (size - gap) // _HUGE_PAGE * _HUGE_PAGE, _MADV_HUGEPAGE)
+    return blank, address
+
+
+def filled_bytes(size: int, fill: Callable[[memoryview], int]) -> bytes:
+    """`fill` returns how many of the bytes it has written."""
+    blank, address = blank_bytes(size)
+    with _view_of(address, size, _WRITABLE) as view:
+        return blank[:fill(view)]
 
 
 @contextlib.contextmanager
@@ -209,7 +223,38 @@ class Connection:
             raise error(result, arguments[0] if isinstance(arguments[0], str) else path)
         return result
 
+    def read_many(self, ranges: ctypes.Array[Range]) -> tuple[BaseException | None, list[bytes]]:
+        """The error of the first range that has failed, and the bytes of those that have not."""
+        results = [b""] * len(ranges)
+        raised = _signals.raised if threading.current_thread() is threading.main_thread() else []
+        allocator = _allocate_bytes(ranges, results, raised)
+        next(allocator)
+        try:
+            outcome = self.attempt("read_many_into", ranges, len(ranges), _resume, allocator)
+            if raised:
+                raise raised.pop()
+            failure = error(outcome) if outcome < 0 else None
+        finally:
+            allocator.close()
+        return failure, [data[:max(0, one.result)] for data, one in zip(results, ranges)]
 
+
+# The library resumes the generator for each range. As in _Signals, a function could lose the exception of a signal handler.
+def _allocate_bytes(ranges: ctypes.Array[Range], results: list[bytes], raised: list[BaseException]) -> Generator[None, int, None]:
+    first, step = ctypes.addressof(ranges), ctypes.sizeof(Range)
+    try:
+        while True:
+            index = ((yield) - first) // step
+            results[index], ranges[index].buffer = blank_bytes(ranges[index].result)
+    except GeneratorExit:
+        return
+    except BaseException as e:
+        raised.append(e)
+    while True:
+        yield
+
+
+_resume = _Allocate(types.GeneratorType.send)
 _connections: weakref.WeakValueDictionary[object, Connection] = weakref.WeakValueDictionary()
 
 

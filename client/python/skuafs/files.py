@@ -10,6 +10,8 @@ import threading
 import time
 from typing import TYPE_CHECKING, Any
 
+from fsspec.spec import AbstractBufferedFile  # type: ignore[import]
+
 from . import _library
 from ._library import Connection, Stat, memory_of
 
@@ -180,24 +182,48 @@ class SkuaFile(io.BufferedIOBase):
             self._draft = None
 
 
-class _Reader(io.BufferedReader, SkuaFile):  # type: ignore[misc]
+class _ReadsAtOnce:
+    """Python's own read() splits a size at a multiple of its buffer. The library would take the two parts for a sequential
+    reader, and read four times as much ahead. readinto() asks for all at once."""
+
+    def read(self: Any, size: int | None = -1) -> bytes:
+        size = -1 if size is None else operator.index(size)
+        if size == -1 or size > _ALLOCATED_BLINDLY:
+            left = max(0, self.size - self.tell())
+            size = left if size == -1 else min(size, left)
+        if size > _READ_BUFFER:
+            return _library.filled_bytes(size, self.readinto)
+        data: bytes = super().read(size)  # type: ignore[misc]
+        return data
+
+
+class _Reader(_ReadsAtOnce, io.BufferedReader, SkuaFile):  # type: ignore[misc]
     def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
         return _reopened, (self.fs, self.path, self.tell(), self.raw._identity)
-
-    def read(self, size: int | None = -1) -> bytes:
-        # BufferedReader would collect the rest in small pieces, or allocate all of a `size` that lies far behind the end.
-        if size is not None and -1 < size <= _ALLOCATED_BLINDLY:
-            return io.BufferedReader.read(self, size)
-        left = max(0, self.size - self.tell())
-        return io.BufferedReader.read(self, left if size is None or size == -1 else min(size, left))
 
 
 class _Writer(io.BufferedWriter, SkuaFile):  # type: ignore[misc]
     pass
 
 
-class _Editor(io.BufferedRandom, SkuaFile):  # type: ignore[misc]
+class _Editor(_ReadsAtOnce, io.BufferedRandom, SkuaFile):  # type: ignore[misc]
     pass
+
+
+class CachedFile(AbstractBufferedFile):  # type: ignore[misc]
+    """A file that reads through one of fsspec's caches, for callers that name a `cache_type`, such as `blockcache::`."""
+
+    def __init__(self, fs: SkuaFileSystem, file: SkuaFile, **options: Any) -> None:
+        self._file = file
+        super().__init__(fs, file.path, size=file.size, **options)
+
+    def _fetch_range(self, start: int, end: int) -> bytes:
+        self._file.seek(start)
+        return self._file.read(max(0, end - start))
+
+    def close(self) -> None:
+        super().close()
+        self._file.close()
 
 
 def open_file(fs: SkuaFileSystem, connection: Connection, path: str, mode: str, draft: str | None) -> SkuaFile:

@@ -22,7 +22,7 @@ from fsspec.utils import stringify_path  # type: ignore[import]
 
 from . import _library
 from ._library import NOFOLLOW, TO_THE_END, Entry, Range, Stat, Time
-from .files import SkuaFile, open_file
+from .files import CachedFile, SkuaFile, open_file
 
 Path = Union[str, "os.PathLike[str]"]
 T = TypeVar("T")
@@ -276,7 +276,10 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
     # --- bytes ---
 
     def _open(self, path: str, mode: str = "rb", block_size: int | None = None, autocommit: bool = True, cache_options: Any = None,
-              **kwargs: Any) -> SkuaFile:
+              cache_type: str | None = None, **kwargs: Any) -> SkuaFile | CachedFile:
+        if cache_type and mode == "rb":
+            return CachedFile(self, open_file(self, self._connection, path, mode, None), block_size=block_size, cache_type=cache_type,
+                              cache_options=cache_options)
         draft = None
         if not autocommit and mode != "rb":
             if mode[0] not in "wx":
@@ -348,23 +351,12 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 start, end, _ = slice(start, end).indices((self._stat_if_there(path) or Stat()).size)
             one.path, one.offset = _library.encode(path), max(-TO_THE_END, min(start, TO_THE_END))
             one.size = TO_THE_END if end is None else max(0, min(end - start, TO_THE_END))
-        results: list[bytes | OSError] = []
-        try:
-            outcome = self._connection.attempt("read_many", ranges, len(ranges))
-            first = _library.error(outcome) if outcome < 0 else None
-            if first and outcome == -errno.EINTR:
-                raise first
-            for one, (path, _, _) in zip(ranges, wanted):
-                if one.result < 0:  # The library has a message only for the first error.
-                    results.append(OSError(-one.result, getattr(first, "strerror", None) or os.strerror(-one.result), path))
-                    first = None
-                    continue
-                buffer, one.buffer = one.buffer, None
-                results.append(_library.take(buffer, one.result))
-        finally:
-            for one in ranges:
-                if one.buffer:
-                    _library.free(one.buffer)
+        first, read = self._connection.read_many(ranges)
+        results: list[bytes | OSError] = list(read)
+        for n, one in enumerate(ranges) if first else ():
+            if one.result < 0:  # The library has a message only for the first error.
+                results[n] = OSError(-one.result, getattr(first, "strerror", None) or os.strerror(-one.result), wanted[n][0])
+                first = None
         return results
 
     # --- past versions and snapshots ---

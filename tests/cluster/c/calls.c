@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <sys/xattr.h>
@@ -175,6 +176,65 @@ static void ranges(void) {
 }
 
 static int thirdTime(void* asked) { return ++*(int*)asked == 3; }
+
+struct arena {
+    pthread_t owner;
+    size_t used;
+    int calls;
+};
+static void allocateInBack(void* context, struct skua_range* range) {
+    struct arena* arena = context;
+    struct skua_stat st;
+    TRUE(pthread_equal(arena->owner, pthread_self()));
+    IS(0, skua_stat(fs, top, 0, &st));
+    arena->calls++;
+    if ((size_t)range->result > LARGE - arena->used) return;
+    range->buffer = back + arena->used;
+    arena->used += (size_t)range->result;
+}
+
+static void ownMemory(void) {
+    struct arena arena = {pthread_self(), 0, 0};
+    char given[5];
+    put("large", bytes, LARGE);
+    put("small", "hello", 5);
+    const skua_file huge = opened("huge", O_RDWR | O_CREAT);
+    IS(0, skua_truncate(fs, huge, 1ull << 50)); /* The call would not end if it read this. */
+    struct skua_range all[] = {{0, at("large"), 10, SIZE_MAX, NULL, 0}, {huge, NULL, 0, SIZE_MAX, NULL, 0},
+                               {0, at("small"), 1, SIZE_MAX, NULL, 0},  {0, at("small"), 9, 9, NULL, 0},
+                               {0, at("gone"), 0, 1, NULL, 0},          {0, NULL, 0, 5, given, 0}};
+    all[5].path = all[2].path;
+    IS(-ENOMEM, skua_read_many_into(fs, all, 6, allocateInBack, &arena));
+    IS(4, arena.calls);
+    TRUE(all[0].result == LARGE - 10 && memcmp(all[0].buffer, bytes + 10, LARGE - 10) == 0);
+    TRUE(all[1].result == -ENOMEM && all[2].result == 4 && memcmp(all[2].buffer, "ello", 4) == 0 && all[3].result == 0);
+    TRUE(all[4].result == -ENOENT && !all[4].buffer && all[5].result == 5 && memcmp(given, "hello", 5) == 0);
+    IS(-EINVAL, skua_read_many_into(fs, all, 6, NULL, NULL));
+}
+
+static int atOnce(void* nothing) { return nothing == NULL; }
+
+/* No step of these calls waits for long, because the file has only a hole, and all ranges use the same memory. */
+static void longCalls(void) {
+    enum { MANY = 20000 };
+    static struct skua_range many[MANY];
+    const skua_file file = opened("hole", O_RDWR | O_CREAT);
+    IS(0, skua_truncate(fs, file, 1ull << 40));
+    IS(0, skua_sync(fs, file));
+    for (int i = 0; i < MANY; i++) many[i] = (struct skua_range){file, NULL, 0, LARGE, back, 0};
+    const size_t size = 4ull << 30;
+    char* const memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    skua_on_wait(atOnce, NULL);
+    IS(-EINTR, skua_read_many(fs, many, MANY));
+    IS(-EINTR, many[MANY - 1].result);
+    IS(-EINTR, skua_read(fs, file, memory, size, 0));
+    IS(-EINTR, skua_write(fs, file, memory, size, 0));
+    skua_on_wait(NULL, NULL);
+    munmap(memory, size);
+    IS(0, skua_truncate(fs, file, 0));
+    IS(0, skua_close(fs, file)); /* It waits until the workers of the batch have ended. */
+}
+
 static void* waitForLock(void* file) { return (void*)(intptr_t)skua_lock(fs, *(skua_file*)file, SKUA_EXCLUSIVE | SKUA_WAIT); }
 
 static void locks(void) {
@@ -291,8 +351,8 @@ int main(int argc, char** argv) {
     const struct {
         const char* name;
         void (*run)(void);
-    } parts[] = {{"files", files},     {"names", names},     {"ranges", ranges}, {"locks", locks},
-                 {"history", history}, {"threads", threads}, {"forks", forks}};
+    } parts[] = {{"files", files},     {"names", names},     {"ranges", ranges}, {"memory", ownMemory}, {"long", longCalls},
+                 {"locks", locks}, {"history", history}, {"threads", threads}, {"forks", forks}};
     struct sigaction before[32] = {0}, after;
     size_t part = 0;
     while (argc == 3 && part < sizeof parts / sizeof *parts && strcmp(parts[part].name, argv[1]) != 0) part++;
