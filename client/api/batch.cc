@@ -17,6 +17,26 @@ struct Once {
     Result<> result = Ok{};
 };
 
+// The file of one range. A handle is in use only between take() and letGo(), so closing it never waits for the program's thread.
+class Source {
+public:
+    explicit Source(vfs::File& own) : own_(&own) {}
+    explicit Source(skua_file number) : number_(number) {}
+
+    Result<vfs::File*> take(Request& request) {
+        if (own_) return own_;
+        TRY(Use use, request.session->useForReading(request, number_));
+        return &use_.emplace(std::move(use))->file;
+    }
+    void letGo() { use_.reset(); }
+    std::string pathOfHandle() const { return use_ ? (*use_)->path : ""; }
+
+private:
+    vfs::File* own_ = nullptr;
+    skua_file number_ = 0;
+    std::optional<Use> use_;
+};
+
 } // namespace
 
 // Each takes one range after the other.
@@ -68,10 +88,9 @@ private:
     }
 
     Task<> readByHandle(std::size_t index) {
-        const auto handle = batch_.session->useForReading(batch_, batch_.ranges[index].file);
-        if (!handle) co_return note(index, "", handle.error());
-        const auto done = co_await read((*handle)->file, index);
-        co_return note(index, (*handle)->path, done);
+        Source source(batch_.ranges[index].file);
+        const auto done = co_await read(source, index);
+        co_return done ? Ok{} : note(index, source.pathOfHandle(), done);
     }
 
     Task<> readByPath(std::size_t index) {
@@ -85,7 +104,8 @@ private:
         auto ready = opened.done.wait();
         (void)co_await ready;
         Result<> done = opened.result;
-        if (done) done = co_await read(*opened.file, index);
+        Source source(*opened.file);
+        if (done) done = co_await read(source, index);
         note(index, path, done);
         if (--opened.ranges > 0) co_return Ok{};
         co_await close(opened);
@@ -117,27 +137,31 @@ private:
         co_return co_await paths.openForReading(file, directory.found->node, path);
     }
 
-    Task<Result<>> read(vfs::File& file, std::size_t index) {
+    Task<Result<>> read(Source& source, std::size_t index) {
         const Range& range = batch_.ranges[index];
-        CO_TRY_OK(co_await vfs_.attributes.refresh(file.node()));
-        const u64 end = static_cast<u64>(vfs_.attributes.statOf(*file.node()).st_size);
+        CO_TRY(const vfs::File* const file, source.take(batch_));
+        CO_TRY_OK(co_await vfs_.attributes.refresh(file->node()));
+        const u64 end = static_cast<u64>(vfs_.attributes.statOf(*file->node()).st_size);
+        source.letGo();
         const u64 back = u64{0} - static_cast<u64>(range.offset);
         const u64 from = range.offset < 0 ? end - std::min(end, back) : std::min(end, static_cast<u64>(range.offset));
         const u64 size = std::min(range.size, end - from);
-        if (size <= kLargeRange) co_return co_await readSteps(file, index, from, size);
+        if (size <= kLargeRange) co_return co_await readSteps(source, index, from, size);
         auto turn = large_.acquire();
         co_await turn;
-        const auto done = co_await readSteps(file, index, from, size);
+        const auto done = co_await readSteps(source, index, from, size);
         large_.release();
         co_return done;
     }
 
-    Task<Result<>> readSteps(vfs::File& file, std::size_t index, u64 from, u64 size) {
+    Task<Result<>> readSteps(Source& source, std::size_t index, u64 from, u64 size) {
         u64 done = 0;
         for (bool more = true; more && !batch_.gone() && !batch_.ranges[index].unwanted;) {
             const u64 wanted = std::min(size - done, kLargeStep);
             Step step{index, size, done, {}};
-            if (wanted > 0) { CO_TRY(step.pieces, co_await file.pread(batch_, from + done, wanted)); }
+            CO_TRY(vfs::File* const file, source.take(batch_));
+            if (wanted > 0) { CO_TRY(step.pieces, co_await file->pread(batch_, from + done, wanted)); }
+            source.letGo();
             u64 got = 0;
             for (const Buffer& piece : step.pieces) got += piece.size();
             co_await batch_.put(std::move(step), got);
@@ -184,11 +208,11 @@ Task<> Batch::put(Step step, u64 bytes) {
 }
 
 Task<Result<Portion>> Batch::takePortion(Request& request, std::shared_ptr<Batch> batch, std::vector<std::size_t> unwanted) {
+    if (batch->pid() != request.pid()) co_return request.refuse(EBADF, "the call was begun by the parent process");
     if (!batch->session) {
         batch->session = request.session;
         batch->session->vfs.start(run(batch));
     }
-    if (batch->session != request.session) co_return request.refuse(EBADF, "the call was begun by the parent process");
     for (const std::size_t index : unwanted) batch->ranges[index].unwanted = true;
     while (batch->waitingBytes_ < kLeastPortion && !batch->waiting_.last) {
         auto filled = batch->filled_.wait();
@@ -201,7 +225,7 @@ Task<Result<Portion>> Batch::takePortion(Request& request, std::shared_ptr<Batch
 }
 
 Task<Result<>> Batch::abandon(Request& request, std::shared_ptr<Batch> batch) {
-    if (batch->session != request.session) co_return Ok{};
+    if (batch->pid() != request.pid()) co_return Ok{};
     batch->abandoned_ = true;
     batch->waiting_.steps.clear();
     batch->emptied_.pulse();

@@ -89,8 +89,8 @@ struct skua_range {
 int skua_read_many(skua_fs* fs, struct skua_range* ranges, size_t count);
 /* The same with the caller's own memory for ranges whose buffer is NULL. When the size of such a range is known, this thread calls
  * allocate(context, range), while other ranges are being read. range->result is the number of bytes that it needs, which may be 0,
- * and the function sets range->buffer. If that stays NULL, the range fails with ENOMEM. The function must not close the files of
- * the ranges. The caller frees the buffers, also those of ranges that fail later. */
+ * and the function sets range->buffer. If that stays NULL, the range fails with ENOMEM. The caller frees the buffers, also those
+ * of ranges that fail later. */
 int skua_read_many_into(skua_fs* fs, struct skua_range* ranges, size_t count,
                         void (*allocate)(void* context, struct skua_range* range), void* context);
 /* Frees what a call has allocated for the caller. NULL is allowed. */

@@ -8,11 +8,10 @@ import re
 import sys
 import tempfile
 
-from programs import PYTHON_ENV, SANITIZER, compile_c, examples, require_python
+from programs import PARTS, PYTHON_ENV, SANITIZER, compile_c, examples, require_python
 
 from harness import BUILD, ROOT, Cluster, Skip, main, promise, require_mount, run
 
-PARTS = ("files", "names", "ranges", "memory", "long", "locks", "history", "threads") + (() if SANITIZER else ("forks",))   # Sanitizers do not survive that fork.
 c_program = functools.partial(os.path.join, ROOT, "tests/cluster/c")
 
 

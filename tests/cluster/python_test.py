@@ -156,6 +156,22 @@ def a_read_at_some_place_is_one_request_so_that_nothing_is_read_ahead():
 
 
 @promise
+def threads_that_share_a_file_get_each_byte_once():
+    fs, parts = connect(), []
+    fs.pipe("/shared", b"".join(records := [b"%07d\n" % n for n in range(400_000)]))
+    with fs.open("/shared") as f:
+        def read(step):
+            while part := step():
+                parts.append(part)
+                time.sleep(0.0001)      # It lets the others run.
+        threads = [threading.Thread(target=read, args=(functools.partial(f.read, size),)) for size in (1000, 40_000) * 2]
+        for step in ("start", "join"):
+            for one in threads:
+                getattr(one, step)()
+        assert b"".join(sorted(parts)) == b"".join(records) and f.tell() == 3_200_000
+
+
+@promise
 def the_caches_of_fsspec_work():
     fs = connect()
     import fsspec.parquet
@@ -166,7 +182,16 @@ def the_caches_of_fsspec_work():
             with fsspec.open(f"{kind}::skua://cached/f", **{kind: {"cache_storage": f"{cluster().scratch}/{kind}"}}) as f:
                 assert f.seek(at) == at and f.read(70_000) == DATA[at:at + 70_000]
     with fs.open("/cached/f", cache_type="blockcache", block_size=4096) as f:
-        assert f.read(10) == DATA[:10] and f.cache.miss_count == 1 and pickle.loads(pickle.dumps(f)).read() == DATA[10:]
+        assert f.read(10) == DATA[:10] and f.cache.miss_count == 1
+        with pickle.loads(pickle.dumps(f)) as again:
+            assert again.read() == DATA[10:]
+    with fs.open("/cached/f", cache_type="background", block_size=65536) as f:     # It fetches on two threads.
+        for at in random.Random(3).sample(range(len(DATA)), 300):
+            assert f.seek(at) == at and f.read(100_000) == DATA[at:at + 100_000]
+        fs.rm("/cached/f")
+        fs.pipe("/cached/f", DATA)
+        with raises(OSError, "replaced"):
+            pickle.loads(pickle.dumps(f))
     pandas.DataFrame({"a": range(1000), "b": range(1000)}).to_parquet("skua://cached/t.parquet")
     with fsspec.parquet.open_parquet_file("skua://cached/t.parquet", columns=["b"]) as f:
         assert pandas.read_parquet(f, columns=["b"]).b.sum() == 499_500
@@ -434,7 +459,7 @@ def ctrl_c_ends_any_wait_and_other_signals_do_not():
 
 
 @promise
-def ctrl_c_ends_a_batch_whose_bytes_keep_coming():
+def a_batch_loses_no_ctrl_c_while_it_makes_its_bytes():
     connect().pipe("/busy", b"x")
     script = """if True:
         import signal, skuafs

@@ -9,14 +9,14 @@ import os
 import threading
 import types
 import weakref
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Generator, Iterator
 from ctypes import POINTER, c_char, c_char_p, c_int, c_int64, c_size_t, c_ssize_t, c_uint32, c_uint64, c_void_p
 from typing import Any
 
 NOFOLLOW = 1
 UNLOCK, SHARED, EXCLUSIVE, WAIT = 0, 1, 2, 4
 TO_THE_END = 2**63 - 1
-_HUGE_PAGE, _MADV_HUGEPAGE, _WRITABLE = 2 << 20, 14, 0x200  # The last one is PyBUF_WRITE.
+_HUGE_PAGE, _MADV_HUGEPAGE = 2 << 20, 14
 
 
 class Time(ctypes.Structure):
@@ -108,7 +108,6 @@ _get_buffer = _declare(ctypes.pythonapi, "PyObject_GetBuffer", c_int, ctypes.py_
 _release_buffer = _declare(ctypes.pythonapi, "PyBuffer_Release", None, POINTER(_View))
 _new_bytes = _declare(ctypes.pythonapi, "PyBytes_FromStringAndSize", ctypes.py_object, c_void_p, c_ssize_t)
 _address_of = _declare(ctypes.pythonapi, "PyBytes_AsString", c_void_p, ctypes.py_object)
-_view_of = _declare(ctypes.pythonapi, "PyMemoryView_FromMemory", ctypes.py_object, c_void_p, c_ssize_t, c_int)
 _advise = _declare(ctypes.CDLL(None), "madvise", c_int, c_void_p, c_size_t, c_int)
 free = _declare(_skua, "skua_free", None, c_void_p)
 
@@ -131,13 +130,6 @@ def blank_bytes(size: int) -> tuple[bytes, int]:
         gap = -address % _HUGE_PAGE
         _advise(address + gap, (size - gap) // _HUGE_PAGE * _HUGE_PAGE, _MADV_HUGEPAGE)
     return blank, address
-
-
-def filled_bytes(size: int, fill: Callable[[memoryview], int]) -> bytes:
-    """`fill` returns how many of the bytes it has written."""
-    blank, address = blank_bytes(size)
-    with _view_of(address, size, _WRITABLE) as view:
-        return blank[:fill(view)]
 
 
 @contextlib.contextmanager

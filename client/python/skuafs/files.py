@@ -103,11 +103,20 @@ class RawFile(io.RawIOBase):
         self._position, self._appended = _checked(base + operator.index(offset)), False
         return self._position
 
-    def readinto(self, buffer: Any) -> int:
-        with memory_of(buffer, writable=True) as (address, size):
-            got = self.call("read", address, size, self.tell())
+    def _read(self, address: int, size: int, offset: int) -> int:
+        got = self.call("read", address, size, offset)
         if threading.get_ident() != threading.main_thread().ident:
             _read_by_threads.add(self._file)
+        return got
+
+    def read_at(self, offset: int, size: int) -> bytes:
+        """It neither uses nor moves the position."""
+        blank, address = _library.blank_bytes(size)
+        return blank[:self._read(address, size, offset)]
+
+    def readinto(self, buffer: Any) -> int:
+        with memory_of(buffer, writable=True) as (address, size):
+            got = self._read(address, size, self.tell())
         self._position += got
         return got
 
@@ -184,16 +193,24 @@ class SkuaFile(io.BufferedIOBase):
 
 class _ReadsAtOnce:
     """Python's own read() splits a size at a multiple of its buffer. The library would take the two parts for a sequential
-    reader, and read four times as much ahead. readinto() asks for all at once."""
+    reader, and read four times as much ahead."""
 
     def read(self: Any, size: int | None = -1) -> bytes:
         size = -1 if size is None else operator.index(size)
         if size == -1 or size > _ALLOCATED_BLINDLY:
-            left = max(0, self.size - self.tell())
+            left: int = max(0, self.size - self.tell())
             size = left if size == -1 else min(size, left)
-        if size > _READ_BUFFER:
-            return _library.filled_bytes(size, self.readinto)
-        data: bytes = super().read(size)  # type: ignore[misc]
+        data = b""
+        if size <= _READ_BUFFER:
+            data = super().read(size)  # type: ignore[misc]
+            return data
+        self.flush()
+        start = self.seek(size, os.SEEK_CUR) - size  # This is atomic, so no other thread gets these bytes.
+        try:
+            data = self.raw.read_at(start, size)
+        finally:
+            if len(data) < size:
+                self.seek(len(data) - size, os.SEEK_CUR)
         return data
 
 
@@ -213,17 +230,19 @@ class _Editor(_ReadsAtOnce, io.BufferedRandom, SkuaFile):  # type: ignore[misc]
 class CachedFile(AbstractBufferedFile):  # type: ignore[misc]
     """A file that reads through one of fsspec's caches, for callers that name a `cache_type`, such as `blockcache::`."""
 
-    def __init__(self, fs: SkuaFileSystem, file: SkuaFile, **options: Any) -> None:
-        self._file = file
-        super().__init__(fs, file.path, size=file.size, **options)
+    def __init__(self, fs: SkuaFileSystem, file: RawFile, **options: Any) -> None:
+        self.raw, self._options = file, options
+        super().__init__(fs, file.name, size=file.stat().size, **options)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return _reopened, (self.fs, self.path, self.tell(), self.raw._identity, self._options)
 
     def _fetch_range(self, start: int, end: int) -> bytes:
-        self._file.seek(start)
-        return self._file.read(max(0, end - start))
+        return self.raw.read_at(start, max(0, min(end, self.size) - start))
 
     def close(self) -> None:
         super().close()
-        self._file.close()
+        self.raw.close()
 
 
 def open_file(fs: SkuaFileSystem, connection: Connection, path: str, mode: str, draft: str | None) -> SkuaFile:
@@ -236,8 +255,8 @@ def open_file(fs: SkuaFileSystem, connection: Connection, path: str, mode: str, 
     return file
 
 
-def _reopened(fs: SkuaFileSystem, path: str, position: int, identity: tuple[int, ...]) -> SkuaFile:
-    file: SkuaFile = fs.open(path, "rb")
+def _reopened(fs: SkuaFileSystem, path: str, position: int, identity: tuple[int, ...], options: dict[str, Any] | None = None) -> Any:
+    file = fs.open(path, "rb", **(options or {}))
     if file.raw._identity != identity:
         file.close()
         raise OSError(errno.ESTALE, "the file was replaced since it was pickled", path)

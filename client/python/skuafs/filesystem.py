@@ -22,7 +22,7 @@ from fsspec.utils import stringify_path  # type: ignore[import]
 
 from . import _library
 from ._library import NOFOLLOW, TO_THE_END, Entry, Range, Stat, Time
-from .files import CachedFile, SkuaFile, open_file
+from .files import CachedFile, RawFile, SkuaFile, open_file
 
 Path = Union[str, "os.PathLike[str]"]
 T = TypeVar("T")
@@ -278,8 +278,8 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def _open(self, path: str, mode: str = "rb", block_size: int | None = None, autocommit: bool = True, cache_options: Any = None,
               cache_type: str | None = None, **kwargs: Any) -> SkuaFile | CachedFile:
         if cache_type and mode == "rb":
-            return CachedFile(self, open_file(self, self._connection, path, mode, None), block_size=block_size, cache_type=cache_type,
-                              cache_options=cache_options)
+            raw = RawFile(self._connection, path, os.O_RDONLY)
+            return CachedFile(self, raw, block_size=block_size, cache_type=cache_type, cache_options=cache_options)
         draft = None
         if not autocommit and mode != "rb":
             if mode[0] not in "wx":

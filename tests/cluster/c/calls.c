@@ -214,11 +214,16 @@ static void ownMemory(void) {
 
 static int atOnce(void* nothing) { return nothing == NULL; }
 
+static int closeFile(void* file) {
+    skua_close(fs, *(skua_file*)file);
+    return 0;
+}
+
 /* No step of these calls waits for long, because the file has only a hole, and all ranges use the same memory. */
 static void longCalls(void) {
     enum { MANY = 20000 };
     static struct skua_range many[MANY];
-    const skua_file file = opened("hole", O_RDWR | O_CREAT);
+    skua_file file = opened("hole", O_RDWR | O_CREAT);
     IS(0, skua_truncate(fs, file, 1ull << 40));
     IS(0, skua_sync(fs, file));
     for (int i = 0; i < MANY; i++) many[i] = (struct skua_range){file, NULL, 0, LARGE, back, 0};
@@ -232,7 +237,10 @@ static void longCalls(void) {
     skua_on_wait(NULL, NULL);
     munmap(memory, size);
     IS(0, skua_truncate(fs, file, 0));
-    IS(0, skua_close(fs, file)); /* It waits until the workers of the batch have ended. */
+    IS(0, skua_truncate(fs, file, LARGE));
+    skua_on_wait(closeFile, &file); /* The batch must not keep the file in use while it waits for this thread. */
+    IS(-EBADF, skua_read_many(fs, many, MANY));
+    skua_on_wait(NULL, NULL);
 }
 
 static void* waitForLock(void* file) { return (void*)(intptr_t)skua_lock(fs, *(skua_file*)file, SKUA_EXCLUSIVE | SKUA_WAIT); }
@@ -314,7 +322,29 @@ static void threads(void) {
     expect("cancelled", bytes, LARGE);
 }
 
+static void* idle(void* nothing) { return pause() ? nothing : NULL; }
+
+/* The thread takes the stack that glibc would reuse first, so the child's engine may get that of the parent's. */
+static void forkAndAllocate(void* child, struct skua_range* range) {
+    pthread_t thread;
+    range->buffer = malloc((size_t)range->result);
+    if ((*(pid_t*)child = fork()) == 0) pthread_create(&thread, NULL, idle, NULL);
+}
+
+static void forkInsideOfABatch(void) {
+    pid_t child = -1;
+    int status;
+    const skua_file file = opened("hole", O_RDWR | O_CREAT);
+    IS(0, skua_truncate(fs, file, 4 * LARGE)); /* more than one portion */
+    IS(0, skua_close(fs, file));
+    struct skua_range range = {0, at("hole"), 0, SIZE_MAX, NULL, 0};
+    const int outcome = skua_read_many_into(fs, &range, 1, forkAndAllocate, &child);
+    if (child == 0) _exit(outcome != -EBADF);
+    TRUE(outcome == 0 && wait(&status) == child && status == 0);
+}
+
 static void forks(void) {
+    forkInsideOfABatch();
     pthread_t busy;
     put("shared", bytes, 300000);
     const skua_file parents = opened("unfinished", O_WRONLY | O_CREAT);
