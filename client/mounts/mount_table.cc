@@ -1,9 +1,11 @@
 #include "client/mounts/mount_table.h"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <cstdlib>
+#include <cstring>
 #include <fstream>
 #include <string_view>
 
@@ -48,21 +50,27 @@ void removeFromUtab(const std::string& point) {
     if (geteuid() == 0 && inUtab(point)) runQuietly({"/bin/umount", "--fake", "-i", "-c", "--", point});
 }
 
-int runQuietly(const std::vector<std::string>& command) {
+int runQuietly(const std::vector<std::string>& command, std::string* complaint) {
     std::vector<char*> argv;
     for (const auto& word : command) argv.push_back(const_cast<char*>(word.c_str()));
     argv.push_back(nullptr);
+    const int said = complaint ? memfd_create("stderr", MFD_CLOEXEC) : -1;
     const pid_t pid = fork();
-    if (pid < 0) return 1;
     if (pid == 0) {
         const int null = ::open("/dev/null", O_RDWR);
         for (int fd : {0, 1, 2}) dup2(null, fd);
+        if (said >= 0) dup2(said, 2);
         execvp(argv[0], argv.data());
         _exit(127);
     }
     int status = 0;
-    waitpid(pid, &status, 0);
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 1;
+    if (pid > 0) waitpid(pid, &status, 0);
+    if (said >= 0) {
+        char text[1024] = "";
+        if (::pread(said, text, sizeof text - 1, 0) > 0) complaint->assign(text, std::strcspn(text, "\n"));
+        ::close(said);
+    }
+    return pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : 1;
 }
 
 } // namespace skua::client

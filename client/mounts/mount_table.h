@@ -30,6 +30,7 @@ void noteInUtab(const std::string& source, const std::string& point, const std::
 void removeFromUtab(const std::string& point);
 
 // Runs a program without input and output, and returns its exit code.
-int runQuietly(const std::vector<std::string>& command);
+// `complaint` gets the first line of its stderr.
+int runQuietly(const std::vector<std::string>& command, std::string* complaint = nullptr);
 
 } // namespace skua::client

@@ -15,6 +15,7 @@ namespace {
 constexpr u64 kBeforeUnmountMs = 55'000; // systemd gives umount 90 s
 constexpr u64 kAfterUnmountMs = 70'000;  // the driver gives up earlier
 constexpr u64 kAfterLazyUnmountMs = 10'000;
+constexpr int kNoProgram = 127; // the exit code, as in a shell
 
 std::string stillCommitting(const DriverLink& driver, const DriverAnswer& answer) {
     if (answer.uncommitted.empty()) return fmt::format("its driver (pid {}) has not confirmed its commits", driver.pid());
@@ -25,9 +26,16 @@ std::string stillCommitting(const DriverLink& driver, const DriverAnswer& answer
 
 Result<> detachMount(const std::string& point, UnmountOptions how) {
     if (geteuid() != 0) {
-        if (runQuietly({"fusermount3", how.lazy ? "-uz" : "-u", "--", point}) == 0) return Ok{};
-        if (mountLineOf(point).owner == geteuid()) return Error(Code::Busy, point + " is in use");
-        return Error(Code::Denied, point + " was mounted by another user; only that user and root can unmount it");
+        std::string why;
+        const int status = runQuietly({"fusermount3", how.lazy ? "-uz" : "-u", "--", point}, &why);
+        if (status == 0) return Ok{};
+        if (why.empty())
+            why = status == kNoProgram ? "fusermount3 is missing; install the package fuse3" : "fusermount3 has failed";
+        if (mountLineOf(point).owner != geteuid())
+            return Error(Code::Denied, point + " was mounted by another user; only that user and root can unmount it");
+        if (why.ends_with(" busy")) return Error(Code::Busy, point + " is in use");
+        if (why.contains("/etc/mtab: No such file")) why += "; as root, run `ln -s /proc/self/mounts /etc/mtab`";
+        return Error(Code::Io, point + " could not be unmounted: " + why);
     }
     if (umount2(point.c_str(), (how.lazy ? MNT_DETACH : 0) | (how.force ? MNT_FORCE : 0)) != 0) {
         if (errno == EBUSY) return Error(Code::Busy, point + " is in use");

@@ -77,6 +77,19 @@ def any_user_starts_a_cluster_and_copies_files_in_and_out():
 
 
 @promise
+def a_user_hears_why_a_mount_cannot_be_unmounted():
+    require_mount()
+    m = installed()
+    m.sh("umount /dev/fuse; rm -f /dev/fuse /etc/mtab; mknod -m 666 /dev/fuse c 10 229")
+    m.sh("skua cluster up --disks 3 --shards 2; mkdir mnt; skua mount mnt", user="ann")
+    said = m.sh("skua umount mnt 2>&1", user="ann", check=False)
+    assert "in use" not in said, said
+    m.sh(re.search("as root, run `(.*)`", said)[1])
+    assert "is in use by " in m.sh("cd mnt; skua umount ~/mnt 2>&1", user="ann", check=False)
+    m.sh("skua umount mnt", user="ann")
+
+
+@promise
 def the_line_of_the_manual_in_fstab_mounts_it():
     require_mount()
     m = installed()
