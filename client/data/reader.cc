@@ -263,6 +263,10 @@ void FileReader::readAhead(u64 from, u64 to) {
         }
         auto chunk = chunkAt(s, at);
         if (!chunk->started) {
+            if (streak_ == 0 && to - from < kAheadLeast) { // It is the rest of a short read that crosses into this span.
+                chunk->begin = at;
+                chunk->end = std::min(chunk->end, to);
+            }
             const u64 bytes = chunk->end - chunk->begin;
             const bool greedy = border && at - from >= kAheadAtOnce && !client_.readAheadBudget.has(at - from + kAheadAtOnce);
             if (greedy || !client_.readAheadBudget.tryTake(bytes)) {

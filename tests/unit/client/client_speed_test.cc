@@ -97,6 +97,20 @@ TEST(ReadAhead, AProgramThatReadsLittleCausesLittleToBeRead) {
     EXPECT_LE(w.received.bytes, 5 * kMiB);
 }
 
+TEST(ReadAhead, AShortReadAcrossTwoSpansGetsOnlyItsOwnPages) {
+    SlowWorld w;
+    w.transport.only_zeros = false;
+    const std::string data = w.bytes(24 * kMiB, 1);
+    ASSERT_TRUE(w.put("/f", data));
+    const auto reader = w.run(w.fs.open("/f"));
+    w.received.bytes = 0;
+    std::string got(100'000, 0);
+    ASSERT_TRUE(w.run((*reader)->read(16 * kMiB - 50'000, {reinterpret_cast<u8*>(got.data()), got.size()})));
+    w.settle();
+    EXPECT_TRUE(got == data.substr(16 * kMiB - 50'000, got.size()));
+    EXPECT_LE(w.received.bytes, got.size() + 2 * kPage);
+}
+
 TEST(ReadAhead, WhatAClosedFileHasNotSentIsNeverSent) {
     SlowWorld w;
     w.write("/f", 256 * kMiB);
