@@ -27,7 +27,7 @@ def compare(record: Record, name: str, bound: str, unit: str, ours: Callable[[],
 
 
 def bench(record: Record, quick: bool) -> None:
-    mib, reads, files, rounds = (64, 10_000, 500, 1) if quick else (1024, 100_000, 10_000, 3)
+    mib, reads, files, rounds = (64, 10_000, 500, 1) if quick else (1024, 100_000, 10_000, 5)
     with Cluster(disks=8, shards=4) as c:
         c.wait_for_level()
         python_s(c, f"{CONNECTED}; import os; piece = os.urandom(1 << 20)", f"with fs.open('/large', 'wb') as f: f.writelines([piece] * {mib})")

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures SkuaFS on slow disks and links (rig.sh), and checks that it survives faults there. It needs root and about six minutes.
 
-    make bench-rig [PARTS="large small slow shared delay mirror tls faults"] [RECORD=1]
+    make bench-rig [PARTS="large small slow shared delay mirror programs tls faults"] [RECORD=1]
 
 A missed bound is only reported. Wrong bytes, a failed command, and a read that was not cold end the run with an error.
 """
@@ -185,6 +185,28 @@ def mirror(rig):
         rig.skua("cluster", "down", "--dir", site)
 
 
+def programs(rig):
+    """Python on the client's machine, with cold servers."""
+    def python_s(script):
+        start = "import random, skuafs, time; fs = skuafs.SkuaFileSystem(); began = time.monotonic()"
+        return float(rig.do("on", "c", "env", f"PYTHONPATH={ROOT}/client/python:{ROOT}/build/python-clients", "PYTHONDONTWRITEBYTECODE=1",
+                            f"SKUA_LIBRARY={os.path.abspath(rig.build)}/libskua.so.1",
+                            sys.executable, "-c", f"{start}\n{script}\nprint(time.monotonic() - began)"))
+    names = [f"/sample.{n * 7919 % 2000}" for n in range(2000)]
+    write(rig.mnt + "/programs", GIB)
+    parallel(lambda w: [write(rig.mnt + name, 100_000) for name in sorted(names)[w::16]], 16)
+    rig.make_cold()
+    copied_s = seconds(lambda: rig.skua("cp", "skua:/programs", "/dev/null"))
+    rig.make_cold()
+    yield at_least("Python reads a large file / `skua cp` out", copied_s / python_s("f = fs.open('/programs')\nwhile f.read(4 << 20): pass"), 0.8)
+    cat_s = python_s(f"names = {names}\nfor n in range(0, len(names), 250): fs.cat(names[n:n + 250])")
+    yield at_least("Python's `cat` of files of 100 KB / the 1,200 requests a second of the disks", len(names) / cat_s / 1200, 0.8)
+    rig.make_cold()
+    with rig.traced() as trace:
+        python_s("f = fs.open('/programs')\nfor n in range(100): f.seek(n * 37 % 100 * 10**7 + 1); f.read(100_000)")
+    yield at_most("Python reads 100 KB at 100 places of a file: bytes from the disks / bytes read", trace.read_bytes / 10**7, 1.5)
+
+
 def tls(rig):
     """The client demands TLS, and the servers follow."""
     key, rates = pathlib.Path(rig.work, "m1/etc/skua/client.key"), {}
@@ -243,7 +265,7 @@ def record(rows):
 
 
 def main():
-    parts = {part.__name__: part for part in (large, small, slow, shared, delay, mirror, tls, faults)}
+    parts = {part.__name__: part for part in (large, small, slow, shared, delay, mirror, programs, tls, faults)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", help=", ".join(parts) + " (default: all)")
     parser.add_argument("--build", default=BUILD, help="folder of the programs")
