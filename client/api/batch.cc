@@ -17,22 +17,52 @@ struct Once {
     Result<> result = Ok{};
 };
 
-// The file of one range. A handle is in use only between take() and letGo(), so closing it never waits for the program's thread.
+// What changes when a file is rewritten, but not when it is edited.
+std::pair<ContentId, bool> contentOf(const vfs::File& file) {
+    if (!file.node()->content) return {};
+    const vfs::Content& content = *file.node()->content;
+    return {content.committed() ? content.committed()->content : ContentId{}, content.whole()};
+}
+
+// A file that the batch has opened by its path.
+struct Opened : Once {
+    std::optional<vfs::File> file;
+    std::pair<ContentId, bool> content; // when it was opened
+    std::size_t ranges = 0;             // that are still to be read
+    std::size_t first = SIZE_MAX;       // the index of its first range
+};
+
+// The file of one range. A handle follows the changes of its file, and a path means the file as it was opened.
+// A handle is in use only between take() and letGo(), so closing it never waits for the program's thread.
 class Source {
 public:
-    explicit Source(vfs::File& own) : own_(&own) {}
-    explicit Source(skua_file number) : number_(number) {}
+    Source(Request& request, Opened& own, const std::string& path) : request_(request), own_(&own), path_(path) {}
+    Source(Request& request, skua_file number) : request_(request), number_(number) {}
 
-    Result<vfs::File*> take(Request& request) {
-        if (own_) return own_;
-        TRY(Use use, request.session->useForReading(request, number_));
-        return &use_.emplace(std::move(use))->file;
+    Result<> take() {
+        if (own_) return Ok{};
+        TRY(Use use, request_.session->useForReading(request_, number_));
+        use_.emplace(std::move(use));
+        return Ok{};
     }
     void letGo() { use_.reset(); }
-    std::string pathOfHandle() const { return use_ ? (*use_)->path : ""; }
+    bool follows() const { return !own_; }
+    vfs::File& file() { return own_ ? *own_->file : (*use_)->file; }
+    std::string path() const { return use_ ? (*use_)->path : path_; }
+
+    Task<Result<std::vector<Buffer>>> read(u64 offset, u64 size) {
+        return own_ ? file().read(request_, offset, size, O_RDONLY, false) : file().pread(request_, offset, size);
+    }
+    // Other calls on the connection can bring the file up to date, and so does a read whose blocks are gone.
+    Result<> checkUnchanged(bool ended_early) {
+        if (!own_ || (!ended_early && contentOf(file()) == own_->content)) return Ok{};
+        return request_.refuse(ESTALE, "the file was rewritten while it was being read; read it again");
+    }
 
 private:
-    vfs::File* own_ = nullptr;
+    Request& request_;
+    Opened* own_ = nullptr;
+    std::string path_;
     skua_file number_ = 0;
     std::optional<Use> use_;
 };
@@ -43,8 +73,15 @@ private:
 class Batch::Workers {
 public:
     explicit Workers(Batch& batch) : batch_(batch), vfs_(batch.session->vfs) {
-        for (const Range& range : batch.ranges)
-            if (range.file == 0) files_[range.path].ranges++;
+        // The ranges of a path follow one another, so that only a few files are open at a time.
+        for (std::size_t index = 0; index < batch.ranges.size(); index++) {
+            order_.emplace_back(index, index);
+            if (batch.ranges[index].file != 0) continue;
+            Opened& opened = files_[batch.ranges[index].path];
+            opened.ranges++;
+            order_.back().first = opened.first = std::min(opened.first, index);
+        }
+        if (!files_.empty()) std::ranges::sort(order_);
     }
 
     Task<> run() {
@@ -59,22 +96,19 @@ private:
     struct Directory : Once {
         std::optional<vfs::Paths::Found> found;
     };
-    struct Opened : Once {
-        std::optional<vfs::File> file;
-        std::size_t ranges = 0; // that are still to be read
-    };
 
     Task<> work() {
         while (next_ < batch_.ranges.size() && !batch_.gone()) {
-            const std::size_t index = next_++;
+            const std::size_t index = order_[next_++].second;
             Range& range = batch_.ranges[index];
             if (timedOut_) range.result = -ETIMEDOUT;
             else if (range.file == 0) co_await readByPath(index);
-            else co_await readByHandle(index);
+            else co_await read(index, nullptr);
         }
         co_return Ok{};
     }
 
+    // Call it before the next wait: all workers share the errno value that refuse() has left in the batch.
     Ok note(std::size_t index, const std::string& path, const Result<>& done) {
         if (done) return {};
         batch_.subject = path;
@@ -87,26 +121,19 @@ private:
         return {};
     }
 
-    Task<> readByHandle(std::size_t index) {
-        Source source(batch_.ranges[index].file);
-        const auto done = co_await read(source, index);
-        co_return done ? Ok{} : note(index, source.pathOfHandle(), done);
-    }
-
     Task<> readByPath(std::size_t index) {
         const std::string& path = batch_.ranges[index].path;
         Opened& opened = files_.at(path);
         if (!std::exchange(opened.begun, true)) {
             vfs::File& file = opened.file.emplace(vfs_);
             opened.result = co_await open(file, path);
+            if (opened.result) opened.content = contentOf(file);
             opened.done.set();
         }
         auto ready = opened.done.wait();
         (void)co_await ready;
-        Result<> done = opened.result;
-        Source source(*opened.file);
-        if (done) done = co_await read(source, index);
-        note(index, path, done);
+        if (opened.result) co_await read(index, &opened);
+        else note(index, path, opened.result);
         if (--opened.ranges > 0) co_return Ok{};
         co_await close(opened);
         files_.erase(path);
@@ -137,11 +164,14 @@ private:
         co_return co_await paths.openForReading(file, directory.found->node, path);
     }
 
-    Task<Result<>> read(Source& source, std::size_t index) {
+    // `opened` is null for the range of a handle.
+    Task<> read(std::size_t index, Opened* opened) {
         const Range& range = batch_.ranges[index];
-        CO_TRY(const vfs::File* const file, source.take(batch_));
-        CO_TRY_OK(co_await vfs_.attributes.refresh(file->node()));
-        const u64 end = static_cast<u64>(vfs_.attributes.statOf(*file->node()).st_size);
+        Source source = opened ? Source(batch_, *opened, range.path) : Source(batch_, range.file);
+        Result<> ready = source.take();
+        if (ready && source.follows()) ready = co_await vfs_.attributes.refresh(source.file().node());
+        if (!ready) co_return note(index, source.path(), ready);
+        const u64 end = static_cast<u64>(vfs_.attributes.statOf(*source.file().node()).st_size);
         source.letGo();
         const u64 back = u64{0} - static_cast<u64>(range.offset);
         const u64 from = range.offset < 0 ? end - std::min(end, back) : std::min(end, static_cast<u64>(range.offset));
@@ -149,21 +179,24 @@ private:
         if (size <= kLargeRange) co_return co_await readSteps(source, index, from, size);
         auto turn = large_.acquire();
         co_await turn;
-        const auto done = co_await readSteps(source, index, from, size);
+        co_await readSteps(source, index, from, size);
         large_.release();
-        co_return done;
+        co_return Ok{};
     }
 
-    Task<Result<>> readSteps(Source& source, std::size_t index, u64 from, u64 size) {
+    Task<> readSteps(Source& source, std::size_t index, u64 from, u64 size) {
         u64 done = 0;
         for (bool more = true; more && !batch_.gone() && !batch_.ranges[index].unwanted;) {
+            if (const auto taken = source.take(); !taken) co_return note(index, source.path(), taken);
             const u64 wanted = std::min(size - done, kLargeStep);
-            Step step{index, size, done, {}};
-            CO_TRY(vfs::File* const file, source.take(batch_));
-            if (wanted > 0) { CO_TRY(step.pieces, co_await file->pread(batch_, from + done, wanted)); }
-            source.letGo();
+            Result<std::vector<Buffer>> pieces = std::vector<Buffer>();
+            if (wanted > 0) pieces = co_await source.read(from + done, wanted);
+            if (!pieces) co_return note(index, source.path(), pieces.error());
             u64 got = 0;
-            for (const Buffer& piece : step.pieces) got += piece.size();
+            for (const Buffer& piece : *pieces) got += piece.size();
+            if (const auto same = source.checkUnchanged(got < wanted); !same) co_return note(index, source.path(), same);
+            source.letGo();
+            Step step{index, size, done, std::move(*pieces)};
             co_await batch_.put(std::move(step), got);
             done += got;
             more = got == wanted && done < size;
@@ -174,6 +207,7 @@ private:
 
     Batch& batch_;
     vfs::Vfs& vfs_;
+    std::vector<std::pair<std::size_t, std::size_t>> order_; // the first range of the same path, and the range itself
     std::size_t next_ = 0, firstFailed_ = SIZE_MAX;
     bool timedOut_ = false; // Otherwise each further range could wait as long again.
     std::unordered_map<std::string, Directory> directories_;

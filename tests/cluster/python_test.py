@@ -114,10 +114,30 @@ def many_files_and_ranges_are_read_at_once():
     bounds = [(start, end) for start in (None, 0, 5, -7, 10**30) for end in (None, 0, 3, 70_000, -2, -10**30)]
     path = "/many/0/99 \udcff"
     assert fs.cat_ranges([path] * len(bounds), *zip(*bounds)) == [files[path][a:b] for a, b in bounds] == [fs.cat_file(path, *b) for b in bounds]
-    assert fs.cat([path, "/many/gone"], on_error="omit") == {path: files[path]}
+    import numpy
+    assert fs.cat_ranges((path, path), numpy.array([20, 1], "u8"), numpy.array([10, 3], "u8")) == [b"", files[path][1:3]]
+    assert fs.cat((path,)) == fs.cat([path, "/many/gone"], on_error="omit") == {path: files[path]}
     assert isinstance(fs.cat([path, "/many/gone"], on_error="return")["/many/gone"], FileNotFoundError)
     with raises(FileNotFoundError, "/many/gone"):
         fs.cat([path, "/many/gone"])
+
+
+@promise
+def a_batch_gives_one_version_of_a_file_that_is_being_rewritten():
+    fs, other = connect(), connect(timeout=200)       # The other one has a connection of its own.
+    versions = [b"a" * 30_000_000, b"b" * 30_000_000, b"c" * 700]
+    library, blank_bytes = import_skuafs()._library, import_skuafs()._library.blank_bytes
+    for later in versions[1:]:
+        for looks in (False, True):
+            def rewrite_once(size, later=later, looks=looks):
+                library.blank_bytes = blank_bytes
+                other.pipe("/rewritten", later)
+                assert not looks or fs.size("/rewritten") == len(later)      # It tells the connection of the change.
+                return blank_bytes(size)
+            fs.pipe("/rewritten", versions[0])
+            library.blank_bytes = rewrite_once
+            whole, *footers = fs.cat_ranges(["/rewritten"] * 2000, [0] + [-8] * 1999, [None] + [-1] * 1999)
+            assert whole in (versions[0], later) and set(footers) == {whole[-8:-1]}, (len(whole), set(whole), set(footers))
 
 
 @promise

@@ -15,7 +15,7 @@ import stat
 import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timezone
-from typing import Any, NamedTuple, TypeVar, Union
+from typing import Any, NamedTuple, TypeVar, Union, cast
 
 from fsspec import AbstractFileSystem  # type: ignore[import]
 from fsspec.utils import stringify_path  # type: ignore[import]
@@ -27,8 +27,8 @@ from .files import CachedFile, RawFile, SkuaFile, open_file
 Path = Union[str, "os.PathLike[str]"]
 T = TypeVar("T")
 Info = dict[str, Any]
-_RANGES_AT_ONCE, _ENTRIES_AT_ONCE, _LONGEST_VALUE = 1024, 256, 64 << 10
-_OUTAGES = errno.ETIMEDOUT, errno.EIO, errno.ENOTCONN  # Callers of cat() would take the files for missing.
+_TRIES_ON_REWRITES, _ENTRIES_AT_ONCE, _LONGEST_VALUE = 20, 256, 64 << 10
+_OUTAGES = errno.ETIMEDOUT, errno.EIO, errno.ENOTCONN, errno.ESTALE  # Callers of cat() would take the files for missing.
 
 
 class Version(NamedTuple):
@@ -44,6 +44,26 @@ class Version(NamedTuple):
 class Snapshot(NamedTuple):
     name: str
     taken: datetime
+
+
+class _Wanted(NamedTuple):
+    """A slice of a file, as a range that needs no knowledge of the file's size, which may change meanwhile."""
+    path: str
+    offset: int
+    size: int
+    kept: slice = slice(None)  # of the bytes of that range
+
+    @classmethod
+    def of(cls, path: str, start: int | None, end: int | None) -> _Wanted:
+        first = max(-TO_THE_END, min(operator.index(start or 0), TO_THE_END))
+        if end is None:
+            return cls(path, first, TO_THE_END)
+        last = operator.index(end)
+        if last < 0:
+            return cls(path, first, TO_THE_END, slice(last))
+        if first < 0:  # If the file is longer than this range, the slice is empty.
+            return cls(path, 0, min(last - first, TO_THE_END), slice(first, last))
+        return cls(path, first, max(0, min(last - first, TO_THE_END)))
 
 
 def _when(moment: Time) -> datetime:
@@ -302,15 +322,13 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
             f.write(data if data.c_contiguous else data.tobytes())
 
     def cat_file(self, path: Path, start: int | None = None, end: int | None = None, **kwargs: Any) -> bytes:
-        with self.open(path, "rb") as f:
-            first, last, _ = slice(start, end).indices(f.size)
-            f.seek(first)
-            data: bytes = f.read(max(0, last - first))
-            return data
+        (data,) = self.cat_ranges([path], [start], [end], on_error="raise")
+        return cast(bytes, data)
 
     def cat(self, path: Any, recursive: bool = False, on_error: str = "raise", start: int | None = None, end: int | None = None,
             **kwargs: Any) -> Any:
         """Reads many files at once."""
+        path = list(path) if isinstance(path, (tuple, set)) else path
         if isinstance(path, list) and not path:
             return {}
         paths = self._matches(path)
@@ -335,27 +353,26 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         starts, ends = ([one] * len(paths) if one is None or not hasattr(one, "__len__") else one for one in (starts, ends))
         if not len(paths) == len(starts) == len(ends):
             raise ValueError("paths, starts and ends differ in length")
-        wanted = [(self._strip_protocol(path), start or 0, end) for path, start, end in zip(paths, starts, ends)]
-        results: list[bytes | OSError] = []
-        for first in range(0, len(wanted), _RANGES_AT_ONCE):
-            for one in self._read_many(wanted[first:first + _RANGES_AT_ONCE]):
-                if isinstance(one, OSError) and (on_error != "return" or one.errno in _OUTAGES):
-                    raise one
-                results.append(one)
+        wanted = [_Wanted.of(self._strip_protocol(path), start, end) for path, start, end in zip(paths, starts, ends)]
+        results = self._read_many(wanted)
+        for _ in range(_TRIES_ON_REWRITES):
+            if not (rewritten := {one.filename for one in results if isinstance(one, OSError) and one.errno == errno.ESTALE}):
+                break
+            again = [n for n, one in enumerate(wanted) if one.path in rewritten]
+            for n, result in zip(again, self._read_many([wanted[n] for n in again])):
+                results[n] = result
+        for result in results:
+            if isinstance(result, OSError) and (on_error != "return" or result.errno in _OUTAGES):
+                raise result
         return results
 
-    def _read_many(self, wanted: list[tuple[str, int, int | None]]) -> list[bytes | OSError]:
-        ranges = (Range * len(wanted))()
-        for one, (path, start, end) in zip(ranges, wanted):
-            if end is not None and min(start, end) < 0:  # Only the size of the file tells how many bytes these are.
-                start, end, _ = slice(start, end).indices((self._stat_if_there(path) or Stat()).size)
-            one.path, one.offset = _library.encode(path), max(-TO_THE_END, min(start, TO_THE_END))
-            one.size = TO_THE_END if end is None else max(0, min(end - start, TO_THE_END))
+    def _read_many(self, wanted: list[_Wanted]) -> list[bytes | OSError]:
+        ranges = (Range * len(wanted))(*(Range(0, _library.encode(one.path), one.offset, one.size) for one in wanted))
         first, read = self._connection.read_many(ranges)
-        results: list[bytes | OSError] = list(read)
+        results: list[bytes | OSError] = [data[one.kept] for data, one in zip(read, wanted)]
         for n, one in enumerate(ranges) if first else ():
             if one.result < 0:  # The library has a message only for the first error.
-                results[n] = OSError(-one.result, getattr(first, "strerror", None) or os.strerror(-one.result), wanted[n][0])
+                results[n] = OSError(-one.result, getattr(first, "strerror", None) or os.strerror(-one.result), wanted[n].path)
                 first = None
         return results
 
