@@ -18,7 +18,7 @@ lint_packages="git clang-format-19 clang-tidy-19 mypy python3-pip"
 # The libraries are PostgreSQL's.
 test_packages="git pkg-config ccache spin fio sqlite3 rsync attr acl psmisc zstd curl mmdebstrap systemd-container python3-pip python3-venv gcc
 libc6-dev iproute2 e2fsprogs procps chromium libpq5 libreadline8 libxml2 libicu72 tzdata rclone openssl"
-long_packages="restic wrk python3-torch qemu-user"
+long_packages="restic wrk python3-torch qemu-user qemu-system-x86"
 
 as_root() {
     if [ "$(id -u)" = 0 ]; then "$@"; else sudo -n "$@"; fi
