@@ -17,22 +17,15 @@ struct Once {
     Result<> result = Ok{};
 };
 
-// What changes when a file is rewritten, but not when it is edited.
-std::pair<ContentId, bool> contentOf(const vfs::File& file) {
-    if (!file.node()->content) return {};
-    const vfs::Content& content = *file.node()->content;
-    return {content.committed() ? content.committed()->content : ContentId{}, content.whole()};
-}
-
 // A file that the batch has opened by its path.
 struct Opened : Once {
     std::optional<vfs::File> file;
-    std::pair<ContentId, bool> content; // when it was opened
-    std::size_t ranges = 0;             // that are still to be read
-    std::size_t first = SIZE_MAX;       // the index of its first range
+    u64 rewrites = 0;             // of its content, when it was opened
+    std::size_t ranges = 0;       // that are still to be read
+    std::size_t first = SIZE_MAX; // the index of its first range
 };
 
-// The file of one range. A handle follows the changes of its file, and a path means the file as it was opened.
+// The file of one range. The range of a handle follows a rewrite of its file, and that of a path does not.
 // A handle is in use only between take() and letGo(), so closing it never waits for the program's thread.
 class Source {
 public:
@@ -53,9 +46,9 @@ public:
     Task<Result<std::vector<Buffer>>> read(u64 offset, u64 size) {
         return own_ ? file().read(request_, offset, size, O_RDONLY, false) : file().pread(request_, offset, size);
     }
-    // Other calls on the connection can bring the file up to date, and so does a read whose blocks are gone.
+    // The file can change under the batch: another call may write or refresh it, or a read may open it again.
     Result<> checkUnchanged(bool ended_early) {
-        if (!own_ || (!ended_early && contentOf(file()) == own_->content)) return Ok{};
+        if (!own_ || (!ended_early && file().node()->content->rewrites() == own_->rewrites)) return Ok{};
         return request_.refuse(ESTALE, "the file was rewritten while it was being read; read it again");
     }
 
@@ -127,7 +120,7 @@ private:
         if (!std::exchange(opened.begun, true)) {
             vfs::File& file = opened.file.emplace(vfs_);
             opened.result = co_await open(file, path);
-            if (opened.result) opened.content = contentOf(file);
+            if (opened.result) opened.rewrites = file.node()->content->rewrites();
             opened.done.set();
         }
         auto ready = opened.done.wait();
@@ -195,8 +188,8 @@ private:
             u64 got = 0;
             for (const Buffer& piece : *pieces) got += piece.size();
             if (const auto same = source.checkUnchanged(got < wanted); !same) co_return note(index, source.path(), same);
+            Step step{index, size, done, forAnyThread(source.file(), std::move(*pieces))};
             source.letGo();
-            Step step{index, size, done, std::move(*pieces)};
             co_await batch_.put(std::move(step), got);
             done += got;
             more = got == wanted && done < size;

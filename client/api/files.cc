@@ -24,7 +24,8 @@ Result<Use> useForWriting(Request& request, skua_file number) {
 
 Task<Result<std::vector<Buffer>>> readStep(Request& request, skua_file number, u64 offset, u64 size) {
     CO_TRY(const Use handle, request.session->useForReading(request, number));
-    co_return co_await handle->file.pread(request, offset, size);
+    CO_TRY(auto pieces, co_await handle->file.pread(request, offset, size));
+    co_return forAnyThread(handle->file, std::move(pieces));
 }
 
 Task<Result<>> writeStep(Request& request, skua_file number, u64 offset, Buffer bytes) {

@@ -31,6 +31,12 @@ Task<> closeLater(std::shared_ptr<Handle> handle, vfs::Call call) {
 
 } // namespace
 
+std::vector<Buffer> forAnyThread(const vfs::File& file, std::vector<Buffer> pieces) {
+    if (file.node()->content->changedAt() == Wall{}) return pieces;
+    for (Buffer& piece : pieces) piece = Buffer::copyOf(piece.view());
+    return pieces;
+}
+
 Task<Result<>> CatchingUp::locked(vfs::NodePtr, Attributes, bool everything) {
     if (everything) (void)co_await client_.metadata.watches().catchUp();
     co_return Ok{};

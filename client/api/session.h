@@ -36,6 +36,10 @@ private:
     std::shared_ptr<Handle> handle_;
 };
 
+// Only the engine's thread may release bytes that were written through this connection, so the program's thread gets a copy of
+// those.
+std::vector<Buffer> forAnyThread(const vfs::File& file, std::vector<Buffer> pieces);
+
 // A program that gets a lock must see what its last holder has done to any file.
 class CatchingUp final : public vfs::Front {
 public:

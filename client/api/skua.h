@@ -87,7 +87,8 @@ struct skua_range {
 /* Reads all ranges, many at a time and in any order. It returns 0, or the error of the first range that has failed. The others
  * are read all the same, but after ETIMEDOUT those that have not begun get that error, too. All ranges get the error if the
  * call is interrupted, cannot connect, or has a range with neither a file nor a path.
- * The ranges of one path never mix a file with one that replaces or rewrites it. A range that would do so fails with ESTALE. */
+ * If the file of a path is replaced, or emptied and written again, its ranges come from one version or fail with ESTALE. Edits in
+ * place and appends may show in part. */
 int skua_read_many(skua_fs* fs, struct skua_range* ranges, size_t count);
 /* The same with the caller's own memory for ranges whose buffer is NULL. When the size of such a range is known, this thread calls
  * allocate(context, range), while other ranges are being read. range->result is the number of bytes that it needs, which may be 0,

@@ -263,7 +263,7 @@ void FileReader::readAhead(u64 from, u64 to) {
         }
         auto chunk = chunkAt(s, at);
         if (!chunk->started) {
-            if (streak_ == 0 && to - from < kAheadLeast) { // It is the rest of a short read that crosses into this span.
+            if (streak_ == 0 && to - from < kAheadLeast) { // Only a short rest of one read is wanted.
                 chunk->begin = at;
                 chunk->end = std::min(chunk->end, to);
             }

@@ -8,7 +8,7 @@ from harness import BUILD, ROOT, Skip, run
 
 SANITIZER = "thread" if "thread" in BUILD else "address,undefined" if "address" in BUILD else ""
 # The parts of c/calls.c. Sanitizers do not survive its forks.
-PARTS = ("files", "names", "ranges", "memory", "long", "locks", "history", "threads") + (() if SANITIZER else ("forks",))
+PARTS = ("files", "names", "ranges", "memory", "versions", "long", "uncommitted", "locks", "history", "threads") + (() if SANITIZER else ("forks",))
 CLIENTS = f"{ROOT}/build/python-clients"
 PYTHON_ENV = {"PYTHONPATH": f"{ROOT}/client/python:{CLIENTS}", "SKUA_LIBRARY": f"{BUILD}/libskua.so.1", "PYTHONDONTWRITEBYTECODE": "1"}
 

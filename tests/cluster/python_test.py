@@ -138,6 +138,14 @@ def a_batch_gives_one_version_of_a_file_that_is_being_rewritten():
             library.blank_bytes = rewrite_once
             whole, *footers = fs.cat_ranges(["/rewritten"] * 2000, [0] + [-8] * 1999, [None] + [-1] * 1999)
             assert whole in (versions[0], later) and set(footers) == {whole[-8:-1]}, (len(whole), set(whole), set(footers))
+    stat = fs._stat_if_there
+
+    def stat_and_rewrite(path):     # A negative end needs the size, and the file changes between that call and the batch.
+        fs._stat_if_there, found = stat, stat(path)
+        other.pipe(path, b"a longer one" * 100)
+        return found
+    fs._stat_if_there = stat_and_rewrite
+    assert fs.cat_file("/rewritten", 0, -1) == (b"a longer one" * 100)[:-1]
 
 
 @promise
@@ -158,7 +166,7 @@ def a_batch_needs_no_second_copy_of_its_bytes():
         try:
             fs.cat(["/copies"])
         except MemoryError:
-            print(len(fs.cat_ranges(["/copies"], 0, 7)[0]))"""
+            print(sum(map(len, fs.cat_ranges(["/copies"] * 2, [-3, 1], [1 << 50, 5 - (1 << 50)]))))"""
     mib, peak_kib, afterwards = map(int, run(sys.executable, "-c", script, env=c.env | PYTHON_ENV).stdout.split())
     assert (mib, afterwards) == (300, 7) and peak_kib < 450 << 10, peak_kib
 

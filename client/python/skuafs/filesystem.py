@@ -47,23 +47,18 @@ class Snapshot(NamedTuple):
 
 
 class _Wanted(NamedTuple):
-    """A slice of a file, as a range that needs no knowledge of the file's size, which may change meanwhile."""
+    """A slice of a file."""
     path: str
-    offset: int
-    size: int
-    kept: slice = slice(None)  # of the bytes of that range
+    start: int
+    end: int | None
 
-    @classmethod
-    def of(cls, path: str, start: int | None, end: int | None) -> _Wanted:
-        first = max(-TO_THE_END, min(operator.index(start or 0), TO_THE_END))
-        if end is None:
-            return cls(path, first, TO_THE_END)
-        last = operator.index(end)
-        if last < 0:
-            return cls(path, first, TO_THE_END, slice(last))
-        if first < 0:  # If the file is longer than this range, the slice is empty.
-            return cls(path, 0, min(last - first, TO_THE_END), slice(first, last))
-        return cls(path, first, max(0, min(last - first, TO_THE_END)))
+    def needs_size(self) -> bool:
+        return self.end is not None and min(self.start, self.end) < 0
+
+    def as_range(self, file_size: int) -> Range:
+        start, end = slice(self.start, self.end).indices(file_size)[:2] if self.needs_size() else (self.start, self.end)
+        size = TO_THE_END if end is None else max(0, min(end - start, TO_THE_END))
+        return Range(0, _library.encode(self.path), max(-TO_THE_END, min(start, TO_THE_END)), size)
 
 
 def _when(moment: Time) -> datetime:
@@ -353,7 +348,8 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         starts, ends = ([one] * len(paths) if one is None or not hasattr(one, "__len__") else one for one in (starts, ends))
         if not len(paths) == len(starts) == len(ends):
             raise ValueError("paths, starts and ends differ in length")
-        wanted = [_Wanted.of(self._strip_protocol(path), start, end) for path, start, end in zip(paths, starts, ends)]
+        wanted = [_Wanted(self._strip_protocol(path), operator.index(start or 0), None if end is None else operator.index(end))
+                  for path, start, end in zip(paths, starts, ends)]
         results = self._read_many(wanted)
         for _ in range(_TRIES_ON_REWRITES):
             if not (rewritten := {one.filename for one in results if isinstance(one, OSError) and one.errno == errno.ESTALE}):
@@ -367,14 +363,23 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         return results
 
     def _read_many(self, wanted: list[_Wanted]) -> list[bytes | OSError]:
-        ranges = (Range * len(wanted))(*(Range(0, _library.encode(one.path), one.offset, one.size) for one in wanted))
+        sizes = {path: (self._stat_if_there(path) or Stat()).size for path in {one.path for one in wanted if one.needs_size()}}
+        # A range around the last byte shows whether the file that the batch opens still has that size.
+        asked = wanted + [_Wanted(path, max(0, size - 1), size + 1) for path, size in sizes.items()]
+        ranges = (Range * len(asked))(*(one.as_range(sizes.get(one.path, 0)) for one in asked))
         first, read = self._connection.read_many(ranges)
-        results: list[bytes | OSError] = [data[one.kept] for data, one in zip(read, wanted)]
+        results: list[bytes | OSError] = list(read)
         for n, one in enumerate(ranges) if first else ():
             if one.result < 0:  # The library has a message only for the first error.
-                results[n] = OSError(-one.result, getattr(first, "strerror", None) or os.strerror(-one.result), wanted[n].path)
+                results[n] = OSError(-one.result, getattr(first, "strerror", None) or os.strerror(-one.result), asked[n].path)
                 first = None
-        return results
+        failures = {}
+        for (path, size), last in zip(sizes.items(), results[len(wanted):]):
+            if isinstance(last, OSError):
+                failures[path] = last
+            elif len(last) != min(size, 1):
+                failures[path] = OSError(errno.ESTALE, "the file's size changed while it was being read; read it again", path)
+        return [failures.get(one.path, result) if isinstance(result, bytes) else result for one, result in zip(wanted, results)]
 
     # --- past versions and snapshots ---
 

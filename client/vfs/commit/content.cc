@@ -48,9 +48,14 @@ u64 Content::stored() const {
 
 // --- reading ------------------------------------------------------------------------------------------------
 
+void Content::adopt(const Attributes& now) {
+    if (known_ && now.content != committed_.content) rewrites_++;
+    committed_ = now;
+}
+
 void Content::opened(shard::Open::Reply reply) {
     if (dirty_ || fresh_) return;
-    committed_ = reply.attributes;
+    adopt(reply.attributes);
     known_ = true;
     size_ = kept_ = committed_.size;
     const bool same = base_ && base_->content() == committed_.content && base_->generation() == committed_.generation;
@@ -63,7 +68,7 @@ bool Content::heard(const Attributes& now) {
     // Appended bytes get their place with the commit, and a content without a base is committed in another way.
     if (dirty_ && (noBase() || now.size == 0 || appendFrom_)) return false;
     if (dirty_ && now.content == committed_.content && now.generation < committed_.generation) return false;
-    committed_ = now;
+    adopt(now);
     kept_ = std::min(now.size, cut_.value_or(now.size));
     const auto last = overlay_.extents().rbegin();
     if (!sized_) size_ = std::max({kept_, leastSize_, overlay_.empty() ? 0 : last->first + last->second.length});
@@ -86,7 +91,7 @@ Task<Result<>> Content::ensureBase() {
     } else {
         kept_ = std::min(kept_, reply.attributes.size);
     }
-    committed_ = reply.attributes;
+    adopt(reply.attributes);
     known_ = true;
     base_ = std::make_shared<client::FileReader>(client_, std::move(reply));
     co_return Ok{};
@@ -221,6 +226,7 @@ Result<> Content::write(u64 offset, std::span<const u8> bytes, bool append, Wall
 void Content::truncate(u64 size, Wall now) {
     changed(now);
     appendFrom_.reset();
+    if (size == 0) rewrites_++;
     if (size == 0 && !fresh_) {
         whole_ = true;
         base_.reset();
@@ -255,6 +261,7 @@ void Content::zero(u64 offset, u64 length, Wall now) {
 }
 
 void Content::discard() {
+    rewrites_++;
     resetStream();
     overlay_.clear();
     dirty_ = sized_ = whole_ = reserved_ = false;
@@ -387,6 +394,7 @@ void Content::committed(const Attributes& attributes, const std::vector<Patch>& 
     }
     const std::shared_ptr<client::FileReader> base = std::move(base_);
     discard();
+    rewrites_--; // The bytes stay the same.
     if (base.use_count() == 1 && base->follow(attributes, patches)) base_ = base;
     commits_++;
     fresh_ = false;

@@ -30,6 +30,8 @@ public:
     bool dirty() const { return dirty_; }
     bool noBase() const { return fresh_ || whole_ || (known_ && committed_.size == 0); }
     bool whole() const { return whole_; }
+    // It rises when the bytes are replaced as a whole, here or by another client. Edits and commits leave it as it is.
+    u64 rewrites() const { return rewrites_; }
     u64 stored() const; // bytes, about
     std::optional<Wall> mtime() const { return mtime_; }
     void setMtime(Wall mtime) { mtime_ = mtime; }
@@ -98,6 +100,7 @@ public:
     std::vector<client::NewId> spent() { return std::exchange(spent_, {}); }
 
 private:
+    void adopt(const Attributes& now);
     Task<Result<std::vector<Buffer>>> readNow(u64 offset, u64 length, const client::FileReader::Gone* gone);
     Task<Result<std::vector<Buffer>>> readBase(u64 offset, u64 length, const client::FileReader::Gone* gone);
     void changed(Wall now) {
@@ -119,6 +122,7 @@ private:
     bool fresh_, whole_ = false, dirty_ = false, sized_ = false, reserved_ = false;
     u64 size_ = 0, kept_ = 0; // bytes of the base that still count
     u64 commits_ = 0;
+    u64 rewrites_ = 0;
     std::optional<u64> cut_, appendFrom_;
     struct Unheard {
         client::Sent sent;

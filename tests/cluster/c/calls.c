@@ -212,6 +212,59 @@ static void ownMemory(void) {
     IS(-EINVAL, skua_read_many_into(fs, all, 6, NULL, NULL));
 }
 
+struct meddler {
+    skua_file writer;
+    int rewrites, done;
+};
+static void meddle(void* context, struct skua_range* range) {
+    struct meddler* m = context;
+    range->buffer = malloc((size_t)range->result);
+    if (m->done++) return;
+    if (m->rewrites) IS(0, skua_truncate(fs, m->writer, 0));
+    if (m->rewrites) IS(2, skua_write(fs, m->writer, "BB", 2, 0));
+    else IS(0, skua_sync(fs, m->writer));
+}
+
+/* The batch is too long to wait in memory, so most of it is read after the commit or the rewrite. */
+static void versions(void) {
+    enum { MANY = 12000 };
+    static struct skua_range many[MANY];
+    for (int rewrites = 0; rewrites < 2; rewrites++) {
+        struct meddler m = {opened("f", O_WRONLY | O_CREAT | O_TRUNC), rewrites, 0};
+        IS(2, skua_write(fs, m.writer, "AA", 2, 0));
+        const char* path = at("f");
+        for (int i = 0; i < MANY; i++) many[i] = (struct skua_range){0, path, 0, 2, NULL, 0};
+        IS(rewrites ? -ESTALE : 0, skua_read_many_into(fs, many, MANY, meddle, &m));
+        for (int i = 0; i < MANY; i++) {
+            TRUE(many[i].result == -ESTALE || (many[i].result == 2 && memcmp(many[i].buffer, "AA", 2) == 0));
+            free(many[i].buffer);
+        }
+        IS(0, skua_close(fs, m.writer));
+    }
+}
+
+static void* rewriteOften(void* file) {
+    for (int i = 0; i < 100; i++) {
+        IS(0, skua_truncate(fs, *(skua_file*)file, 0));
+        IS(300000, skua_write(fs, *(skua_file*)file, bytes, 300000, 0));
+    }
+    return NULL;
+}
+
+/* The readers may hold the last reference to memory that the writer has dropped. */
+static void uncommitted(void) {
+    pthread_t writer;
+    skua_file file = opened("f", O_RDWR | O_CREAT);
+    pthread_create(&writer, NULL, rewriteOften, &file);
+    for (int i = 0; i < 200; i++) {
+        struct skua_range range = {file, NULL, 0, LARGE, back, 0};
+        if (i % 2) IS(0, skua_read_many(fs, &range, 1));
+        else range.result = skua_read(fs, file, back, LARGE, 0);
+        TRUE(range.result == 0 || (range.result == 300000 && memcmp(back, bytes, 300000) == 0));
+    }
+    pthread_join(writer, NULL);
+}
+
 static int atOnce(void* nothing) { return nothing == NULL; }
 
 static int closeFile(void* file) {
@@ -381,8 +434,9 @@ int main(int argc, char** argv) {
     const struct {
         const char* name;
         void (*run)(void);
-    } parts[] = {{"files", files},     {"names", names},     {"ranges", ranges}, {"memory", ownMemory}, {"long", longCalls},
-                 {"locks", locks}, {"history", history}, {"threads", threads}, {"forks", forks}};
+    } parts[] = {{"files", files},       {"names", names},    {"ranges", ranges},           {"memory", ownMemory},
+                 {"versions", versions}, {"long", longCalls}, {"uncommitted", uncommitted}, {"locks", locks},
+                 {"history", history},   {"threads", threads}, {"forks", forks}};
     struct sigaction before[32] = {0}, after;
     size_t part = 0;
     while (argc == 3 && part < sizeof parts / sizeof *parts && strcmp(parts[part].name, argv[1]) != 0) part++;
@@ -397,7 +451,8 @@ int main(int argc, char** argv) {
     parts[part].run();
     IS(0, skua_disconnect(fs));
     for (int i = 1; i < 32; i++) TRUE(sigaction(i, NULL, &after) == 0 && after.sa_handler == before[i].sa_handler);
-    for (int i = 0; i < 3000 && descriptors() != open_before; i++) usleep(10000);
-    IS(open_before, descriptors());
+    int open_now; /* It is counted only once in each look, because an ending thread can open a file for a moment. */
+    for (int i = 0; (open_now = descriptors()) != open_before && i < 3000; i++) usleep(10000);
+    IS(open_before, open_now);
     return 0;
 }
