@@ -55,8 +55,9 @@ int skua_connect(const char* config, const char* options, skua_fs** fs);
 /* Closes the files that are still open, and frees the connection even if that fails. No other call may be using `fs`. */
 int skua_disconnect(skua_fs* fs);
 
-/* While a call of this thread waits or moves data, it calls give_up(context) every 50 ms. If the result is not 0, the call returns -EINTR and
- * no longer uses the caller's memory. A change that it has begun may still take effect. NULL removes the function. */
+/* While a call of this thread waits or moves data, it calls give_up(context) every 50 ms. If the result is not 0, the call
+ * returns -EINTR and no longer uses the caller's memory. A change that it has begun may still take effect. NULL removes the
+ * function. */
 void skua_on_wait(int (*give_up)(void* context), void* context);
 
 /* ---- Files ---- */
@@ -85,15 +86,16 @@ struct skua_range {
     int64_t result;   /* Set by the call: the number of bytes, or a negative errno value. */
 };
 /* Reads all ranges, many at a time and in any order. It returns 0, or the error of the first range that has failed. The others
- * are read all the same, but after ETIMEDOUT those that have not begun get that error, too. All ranges get the error if the
- * call is interrupted, cannot connect, or has a range with neither a file nor a path.
+ * are read all the same, but after ETIMEDOUT those that have not begun get that error, too. All ranges get the error if the call
+ * is interrupted, cannot connect, or has a range with neither a file nor a path.
+ *
  * If the file of a path is replaced, or emptied and written again, its ranges come from one version or fail with ESTALE. Edits in
  * place and appends may show in part. */
 int skua_read_many(skua_fs* fs, struct skua_range* ranges, size_t count);
-/* The same with the caller's own memory for ranges whose buffer is NULL. When the size of such a range is known, this thread calls
- * allocate(context, range), while other ranges are being read. range->result is the number of bytes that it needs, which may be 0,
- * and the function sets range->buffer. If that stays NULL, the range fails with ENOMEM. The caller frees the buffers, also those
- * of ranges that fail later. */
+/* The same with the caller's own memory for ranges whose buffer is NULL. When the size of such a range is known, this thread
+ * calls allocate(context, range), while other ranges are being read. range->result is the number of bytes that it needs, which
+ * may be 0, and the function sets range->buffer. If that stays NULL, the range fails with ENOMEM. The caller frees the buffers,
+ * also those of ranges that fail later. */
 int skua_read_many_into(skua_fs* fs, struct skua_range* ranges, size_t count,
                         void (*allocate)(void* context, struct skua_range* range), void* context);
 /* Frees what a call has allocated for the caller. NULL is allowed. */
