@@ -5,6 +5,7 @@ import atexit
 import contextlib
 import ctypes
 import errno
+import mmap
 import os
 import threading
 import types
@@ -16,7 +17,7 @@ from typing import Any
 NOFOLLOW = 1
 UNLOCK, SHARED, EXCLUSIVE, WAIT = 0, 1, 2, 4
 TO_THE_END = 2**63 - 1
-_HUGE_PAGE, _MADV_HUGEPAGE = 2 << 20, 14
+_HUGE_PAGE, _MADV_HUGEPAGE, _MADV_POPULATE_WRITE = 2 << 20, 14, 23
 
 
 class Time(ctypes.Structure):
@@ -126,9 +127,12 @@ def blank_bytes(size: int) -> tuple[bytes, int]:
     """New bytes and their address. The caller fills them before anybody else sees them."""
     blank: bytes = _new_bytes(None, size)
     address: int = _address_of(blank)
-    if size >= 2 * _HUGE_PAGE:  # Touching fresh memory in small pages takes longer than reading its bytes from the cluster.
+    # A fault for each page of fresh memory takes longer than reading its bytes from the cluster. A kernel may refuse either advice.
+    if size >= 2 * _HUGE_PAGE:
         gap = -address % _HUGE_PAGE
         _advise(address + gap, (size - gap) // _HUGE_PAGE * _HUGE_PAGE, _MADV_HUGEPAGE)
+    elif size >= 8 * mmap.PAGESIZE:
+        _advise(address - address % mmap.PAGESIZE, size, _MADV_POPULATE_WRITE)
     return blank, address
 
 
