@@ -2,29 +2,32 @@
 """What real servers spend while the cluster is idle, and on metadata that is larger than their cache or has moved away."""
 import json
 import os
+import re
 import sys
-import time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from groups import settled
 from harness import Cluster, main, promise, run, slow, wait_for
 from own_server import BlockServer, new_disk
+from watching import text_with, watched
 
 
-def requests(c):
-    """{server: the requests that its groups have taken}"""
-    return {s["name"]: s["requests"]["admitted"] for s in c.status()["servers"] if "requests" in s}
+def requests(address):
+    """The number of requests that a server has taken. Reading its metrics adds none, whereas `skua status` would."""
+    text = text_with(address, "/metrics", "\nskua_requests_admitted_total")
+    return float(re.search(r"^skua_requests_admitted_total\S* (\S+)$", text, re.MULTILINE)[1])
 
 
-def idle_requests(c):
-    """Of the shards, while the registry takes 40 heartbeats and polls. What `skua status` asks is not counted."""
-    first, second = requests(c), requests(c)
-    seen, looks = second, 0
-    of_status = {name: second[name] - first[name] for name in first}
-    while seen["registry-0"] - second["registry-0"] - looks * of_status["registry-0"] < 40:
-        time.sleep(1)
-        seen, looks = requests(c), looks + 1
-    return seen["shard-0"] - second["shard-0"] - looks * of_status["shard-0"]
+def idle_requests(registry, shards):
+    """The number of requests that the shards take while the registry takes 40 heartbeats and polls."""
+    before, enough = requests(shards), requests(registry) + 40
+    wait_for(lambda: requests(registry) >= enough, 60, "the registry's 40th request")
+    return requests(shards) - before
+
+
+def serves_all(c, disks):
+    status = c.status()
+    return status["healthy"] and len(status["disks"]) == disks
 
 
 @promise
@@ -32,10 +35,12 @@ def idle_requests(c):
 def idle_disks_do_not_poll_the_shards():
     for disks, shards in ((6, 2), (60, 20)):
         with Cluster(disks=1, shards=shards) as c:
+            addresses = watched(c, "registry-0"), watched(c, "shard-0")
             folders = [new_disk(c, f"{c.scratch}/disk{n}") for n in range(disks)]
             with BlockServer(c, folders, "many"):
                 c.wait_for_level()
-                wait_for(lambda c=c: idle_requests(c) <= 10, 60, f"quiet shards with {disks} disks")
+                wait_for(lambda c=c, disks=disks: serves_all(c, disks + 1), 60, f"a healthy cluster with {disks} more disks")
+                wait_for(lambda addresses=addresses: idle_requests(*addresses) <= 10, 60, f"quiet shards with {disks} disks")
 
 
 @promise
