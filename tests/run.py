@@ -10,6 +10,8 @@ promise of a Python test is a job of its own. With --long, one suite runs after 
 """
 import argparse, collections, concurrent.futures, glob, json, os, random, re, subprocess, sys, tempfile, threading, time
 
+from time_limit import run_limited
+
 parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--suites", default="")
@@ -45,14 +47,7 @@ def run(name, command, limit_s):
     with tempfile.NamedTemporaryFile(suffix=".json") as report:
         if gtest:
             command = command + ["--gtest_output=json:" + report.name, "--gtest_brief=1"]
-        try:
-            done = subprocess.run(command, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                  timeout=limit_s, text=True, errors="replace", start_new_session=True)
-            out.output, code = done.stdout, done.returncode
-        except subprocess.TimeoutExpired as e:
-            text = e.stdout or b""
-            out.output = (text.decode(errors="replace") if isinstance(text, bytes) else text) + f"\ntimed out after {limit_s} s"
-            code = -1
+        code, out.output = run_limited(command, env, limit_s)
         if gtest:
             try:
                 result = json.load(open(report.name))
