@@ -3,6 +3,7 @@
 #   make               build the binaries into build/release/
 #   make demo          build, start a cluster, use it, break it, measure it, take it down
 #   make test          the tests                               make test-long   the same, longer, with sanitizers
+#   make check         the tests, sanitizers, g++ and an upgrade; it goes on where it was interrupted; PARTS="g++ upgrade" runs some
 #   make sim SEED=n RUNS=m   m simulated runs from seed n      make sim SEED=n TRACE=1   one, told step by step
 #   make bench         figures with their bounds, into build/bench.json; make bench-record writes them to docs/
 #   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
@@ -13,7 +14,7 @@
 #   make deb           a Debian package of the same programs   make wheel       the Python package
 #   make install PREFIX=/usr/local DESTDIR=                    make uninstall, make clean, make help
 #
-# Variables: BUILD=release|debug, SAN=address,undefined or SAN=thread, CXX=clang++-19 or g++, V=1 to see commands,
+# Variables: BUILD=release|debug|quick (not optimised), SAN=address,undefined or SAN=thread, CXX=clang++-19 or g++, V=1 to see commands,
 # JOIN= to compile each source by itself, LINK=shared to use the libraries of the system, CROSS=arm64 to build for ARM64.
 BUILD ?= release
 SAN ?=
@@ -28,9 +29,6 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 FLAVOUR := $(BUILD)$(if $(filter shared,$(LINK)),-shared)$(if $(CROSS),-$(CROSS))$(if $(SAN),-$(subst $(comma),-,$(SAN)))$(if $(findstring clang,$(CXX)),,-gcc)
 O ?= build/$(FLAVOUR)
-CCACHE := $(shell command -v ccache 2>/dev/null)
-# The same file in another clone is the same file to ccache: no path of the clone is part of what it compares.
-export CCACHE_NOHASHDIR := 1
 Q := $(if $(V),,@)
 # As many compilers as there are processors, and as fit into memory, unless the caller says -j.
 ifeq ($(MAKELEVEL)$(filter clean,$(MAKECMDGOALS)),0)
@@ -39,9 +37,12 @@ endif
 
 VERSION := 0.1.0
 CPPFLAGS += -I. -DSKUA_VERSION='"$(VERSION)"' -D_FILE_OFFSET_BITS=64
-CXXFLAGS += -std=c++23 -fPIC -g1 -Wall -Wextra -Werror -MMD -MP
+LANGUAGE_FLAGS := -std=c++23 -fPIC -g1 -Wall -Wextra -Werror -ffunction-sections
+CXXFLAGS += $(LANGUAGE_FLAGS)
 ifeq ($(BUILD),debug)
 CXXFLAGS += -O1 -fno-omit-frame-pointer -DSKUA_DEBUG
+else ifeq ($(BUILD),quick)
+CXXFLAGS += -O0
 else
 CXXFLAGS += -O2
 endif
@@ -64,9 +65,8 @@ LDFLAGS += $(FOR_OTHER)
 else ifneq ($(CROSS),)
 $(error CROSS=$(CROSS) is not known; there is only CROSS=arm64)
 endif
-OWN_FLAGS := $(CXX) $(CXXFLAGS)
 CXXFLAGS += $(EXTRA)
-LDFLAGS += -Wl,--as-needed
+LDFLAGS += -Wl,--as-needed,--gc-sections
 # Tests link the shared libraries. The programs carry theirs inside, so that they run on other distributions, too; they need
 # only the C library and ISA-L, which is installed beside them (docs/programs.md).
 LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lssl -lcrypto -lpthread
@@ -77,7 +77,7 @@ OLD_LIBC := $(O)/obj/tools/package/old_libc.o
 # A program must export none of their symbols but jemalloc's: ISA-L would call OpenSSL's gf_mul instead of its own.
 archivesOf = $(patsubst -l%,lib%.a,$(1))
 hidden = $(addprefix -Wl$(comma)--exclude-libs=,$(call archivesOf,$(filter-out -ljemalloc_pic,$(1))))
-static = $(call hidden,$(1) -lstdc++) -Wl,-Bstatic $(1) -Wl,-Bdynamic -lisal -static-libstdc++ -static-libgcc -Wl,--gc-sections
+static = $(call hidden,$(1) -lstdc++) -Wl,-Bstatic $(1) -Wl,-Bdynamic -lisal -static-libstdc++ -static-libgcc
 carried = $(call static,$(1) -luring -lxxhash -lssl -lcrypto)
 # A security update of OpenSSL links the programs again. The archives themselves have the time of their release.
 UPDATED := $(O)/openssl-version
@@ -92,24 +92,42 @@ endif
 # --- what is built from what --------------------------------------------------------------------------
 # A program is its main file and the libraries of the folders it may know (tests/lint.py checks).
 sources = $(sort $(filter-out %/main.cc,$(shell find $(1) -name '*.cc')))
-$(foreach l,core raft registry shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
-LIB_cli    := $(call sources,client/cli)
+$(foreach l,raft shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
+# What every program needs to talk to the registry.
+LIB_map    := registry/map_client.cc registry/messages.cc
+LIB_registry := $(filter-out $(LIB_map),$(call sources,registry))
+# It brings RocksDB, which the mount, the gateway and libskua do without.
+LIB_store  := $(call sources,core/store)
+LIB_core   := $(filter-out $(LIB_store),$(call sources,core))
+# The parts of commands and of administration that handle every row of a cluster, or that measure.
+LIB_bulk   := $(wildcard $(addprefix client/admin/,backup_file.cc fsck_join.cc sorted_records.cc) client/cli/bench/bench_io_run.cc)
+LIB_cli    := $(filter-out $(LIB_bulk),$(call sources,client/cli))
+LIB_admin  := $(filter-out $(LIB_bulk),$(call sources,client/admin client/mounts))
 LIB_api    := $(call sources,client/api)
-LIB_client := $(filter-out $(LIB_cli) $(LIB_api),$(call sources,client))
+LIB_client := $(filter-out $(LIB_bulk) $(LIB_cli) $(LIB_admin) $(LIB_api),$(call sources,client))
 LIB_s3protocol := $(call sources,s3/protocol)
 LIB_s3     := $(filter-out $(LIB_s3protocol),$(call sources,s3))
 LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
 LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
-LIBRARIES := core raft registry shard cdc blocks client api cli fuse s3protocol s3
+PRODUCT := core store map raft registry shard cdc blocks client bulk admin cli fuse s3protocol s3
+LIBRARIES := $(PRODUCT) api sim scale
+UNOPTIMISED := admin cli
+
+$(foreach l,core store s3protocol,$(eval HEADER_$(l) := tools/precompiled/core.h))
+$(foreach l,map raft registry cdc blocks,$(eval HEADER_$(l) := tools/precompiled/server.h))
+$(foreach l,client bulk api fuse s3,$(eval HEADER_$(l) := tools/precompiled/client.h))
+$(foreach l,admin cli,$(eval HEADER_$(l) := tools/precompiled/commands.h))
+$(foreach l,sim scale,$(eval HEADER_$(l) := tests/precompiled/simulator.h))
+HEADER_shard := tools/precompiled/shard.h
 
 PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse skua-s3
-USES_skua          := cli client core
-USES_skua-registry := registry raft core
-USES_skua-cdc      := cdc raft core
-USES_skua-shard    := shard raft core
-USES_skua-blocks   := blocks core
-USES_skua-fuse     := fuse client core
-USES_skua-s3       := s3 s3protocol client core
+USES_skua          := cli admin bulk client map store core
+USES_skua-registry := registry raft map store core
+USES_skua-cdc      := cdc raft map store core
+USES_skua-shard    := shard raft map store core
+USES_skua-blocks   := blocks map store core
+USES_skua-fuse     := fuse admin bulk client map core
+USES_skua-s3       := s3 s3protocol admin bulk client map core
 MAIN_skua          := client/cli/main.cc
 MAIN_skua-registry := registry/main.cc
 MAIN_skua-cdc      := cdc/main.cc
@@ -125,60 +143,29 @@ BINARIES := $(foreach p,$(PROGRAMS),$(if $(wildcard $(MAIN_$(p))),$(O)/$(p)))
 .DEFAULT_GOAL := all
 all: $(BINARIES) libskua compile_commands.json
 
-objects = $(patsubst %.cc,$(O)/obj/%.o,$(1))
-ifneq ($(JOIN),)
-# build/joined/units.mk names the compilation units of each library; make reads it anew when sources come or go.
-JOINED := build/joined
-JOINED_SOURCES := $(foreach l,$(LIBRARIES) sim scale,$(LIB_$(l)))
-$(JOINED)/units.mk: tools/join.py $(JOINED_SOURCES) $(sort $(dir $(JOINED_SOURCES))) | deps-quick
-	@python3 tools/join.py $(JOINED) $(foreach l,$(LIBRARIES) sim scale,$(l): $(LIB_$(l))) && touch $@
--include $(JOINED)/units.mk
-# What a library is made of: a source that is gone is in none of them.
-unitList = $(JOINED)/$(1).list
-libraryObjects = $(patsubst %,$(O)/joined/%.o,$(UNITS_$(1)))
-$(O)/joined/%.o: $(JOINED)/%.cc $(O)/flags | deps-quick
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CXX $*")
-	$(Q)$(CCACHE) $(CXX) $(CPPFLAGS) $(CXXFLAGS) -c $< -o $@
-else
-libraryObjects = $(call objects,$(LIB_$(1)))
-endif
-define library
-$(O)/lib$(1).a: $$(call libraryObjects,$(1)) $$(call unitList,$(1))
-endef
-$(foreach l,$(LIBRARIES),$(eval $(call library,$(l))))
-$(O)/lib%.a:
-	@mkdir -p $(@D)
-	$(Q)rm -f $@ && ar rcs $@ $(filter %.o,$^)
+include tools/compile.mk
+$(eval $(call compiledIn,$(O),$$(CXXFLAGS),$(CXX)))
+$(call librariesIn,$(O),$(LIBRARIES))
+$(call remember,$(O)/openssl-version,version $(shell dpkg-query -W libssl-dev 2>/dev/null))
 
 define program
-$(O)/$(1): $(call objects,$(MAIN_$(1))) $(foreach l,$(USES_$(1)),$(O)/lib$(l).a) $(OLD_LIBC) $(UPDATED) Makefile
-	$(if $(V),,@echo "  LINK $$@")
-	$(Q)$(CXX) $(LDFLAGS) -o $$@ $$(filter %.o %.a,$$^) $$(call programLibs,$(LIBS_$(1)))
+$(call compiledWith,$(O),$(call objects,$(MAIN_$(1))),$(HEADER_$(firstword $(USES_$(1)))),$(if $(filter cli,$(USES_$(1))),-O0))
+$(O)/$(1): $(call linked,$(USES_$(1))) $(call objects,$(MAIN_$(1))) $(OLD_LIBC) $(UPDATED) Makefile
+	$$(call step,LINK $$@,1)
+	$(Q)$(CXX) $(LDFLAGS) -o $$@ $$(filter %.o,$$^) $$(call programLibs,$(LIBS_$(1)))
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call program,$(p))))
 
 # Its threads may run until the process has ended. So it is never unloaded, and destroys nothing at exit (tools/package/no_exit.cc).
 libskua: $(O)/libskua.so.1
-$(O)/libskua.so.1: $(call libraryObjects,api) $(O)/obj/tools/package/no_exit.o $(OLD_LIBC) $(O)/libclient.a $(O)/libcore.a client/api/skua.map $(UPDATED) Makefile
-	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -shared -o $@ $(filter %.o %.a,$^) $(LIBS_libskua) \
+$(O)/libskua.so.1: $(call linked,api client map core) $(O)/obj/tools/package/no_exit.o $(OLD_LIBC) client/api/skua.map $(UPDATED) Makefile
+	$(call step,LINK $@,1)
+	$(Q)$(CXX) $(LDFLAGS) -shared -o $@ $(filter %.o,$^) $(LIBS_libskua) \
 	    -Wl,-soname,$(@F),--version-script=client/api/skua.map,-z,nodelete,--wrap=__cxa_atexit
 	$(Q)ln -sf $(@F) $(O)/libskua.so
 
-# Objects that were compiled with other flags are compiled again.
-$(O)/flags: always
-	@mkdir -p $(@D) && echo '$(OWN_FLAGS)' | cmp -s - $@ || echo '$(OWN_FLAGS)' > $@
-$(O)/openssl-version: always | deps-quick
-	@mkdir -p $(@D) && dpkg-query -W libssl-dev | cmp -s - $@ || dpkg-query -W libssl-dev > $@
-$(O)/obj/%.o: %.cc $(O)/flags | deps-quick
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  CXX $<")
-	$(Q)$(CCACHE) $(CXX) $(CPPFLAGS) $(CXXFLAGS) -c $< -o $@
-
-ALL_SOURCES := $(foreach l,$(LIBRARIES),$(LIB_$(l))) $(wildcard $(foreach p,$(PROGRAMS),$(MAIN_$(p))))
 compile_commands.json: Makefile tools/compile_commands.py | deps-quick
-	@python3 tools/compile_commands.py '$(CXX) $(CPPFLAGS) $(filter-out -MMD -MP,$(CXXFLAGS))' > $@
+	@python3 tools/compile_commands.py '$(CXX) $(CPPFLAGS) $(CXXFLAGS)' > $@
 
 # --- what it needs from Debian -------------------------------------------------------------------------
 deps:
@@ -220,6 +207,5 @@ help:
 clean:
 	rm -rf build compile_commands.json
 
-.PHONY: always all libskua deps deps-quick install uninstall dist wheel deb format help clean
+.PHONY: all libskua deps deps-quick install uninstall dist wheel deb format help clean
 .SECONDARY:
--include $(shell find $(O)/obj $(O)/joined -name '*.d' 2>/dev/null)

@@ -19,6 +19,7 @@
 #include "core/base/random.h"
 #include "core/base/result.h"
 #include "core/base/version.h"
+#include "core/net/group.h"
 #include "core/net/rights.h"
 #include "core/store/kv.h"
 #include "core/wire/codec.h"
@@ -43,12 +44,7 @@ struct Time {
 
 // May a command that needs this level (core/wire/level.h) go into the log? admit() asks, since a newer client may have sent it:
 // members of an older release could not read it, and would answer otherwise than we do.
-inline Result<> levelAllows(Time now, u32 needed) {
-    if (needed <= now.level) return Ok{};
-    return Error(Code::NotSupported, "this request needs level " + std::to_string(needed) +
-                                         ", and this part of the cluster has level " + std::to_string(now.level) +
-                                         ": `skua admin upgrade` says how to raise it");
-}
+Result<> levelAllows(Time now, u32 needed);
 
 struct Command {
     ClientId client; // 0: from a server, or the leader's own

@@ -39,7 +39,7 @@ void Growth::lead(const store::Reader& rows, const Meta& meta, const Summaries& 
     lookedAt_ = now.age;
     const u16 shards = meta.config.shards, wanted = wantedShards(rows, meta);
     if (wanted > shards && newShardsWork(rows, shards, wanted, summaries, now))
-        leader.propose(wire::encode(Request{OpenShards{wanted}}));
+        leader.propose(net::encodeRequest(OpenShards{wanted}));
     const auto listens = [&](GroupId group) {
         const raft::GroupSummary* summary = summaries.of(group, now.age);
         return summary && summary->shards != 0 && summary->level >= levelFor(Feature::kAddedShards) ? summary : nullptr;
@@ -50,14 +50,14 @@ void Growth::lead(const store::Reader& rows, const Meta& meta, const Summaries& 
         least = std::min<u16>(least, summary ? summary->shards : 0);
         most = std::max<u16>(most, summary ? summary->shards : 0);
         if (summary && summary->shards < shards)
-            tell(groupOf(shard), wire::encode(shard::Request{shard::SetShardCount{shards}}), now.age, leader, last_token);
+            tell(groupOf(shard), net::encodeRequest(shard::SetShardCount{shards}), now.age, leader, last_token);
     }
     leader.trouble("forgotten shards", forgottenShards(most, wanted));
     const raft::GroupSummary* coordinator = listens(kCoordinatorGroup);
     if (!coordinator || least < shards) return;
     const cdc::SetShards set{shards, crowdedShards(summaries.inodes(shards))};
     if (coordinator->shards < shards || (coordinator->shards == shards && coordinator->crowded != set.crowded))
-        tell(kCoordinatorGroup, wire::encode(cdc::Request{set}), now.age, leader, last_token);
+        tell(kCoordinatorGroup, net::encodeRequest(set), now.age, leader, last_token);
 }
 
 void Growth::tell(GroupId group, std::string body, Age now, raft::Leader& leader, u64& last_token) {

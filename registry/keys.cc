@@ -115,7 +115,7 @@ void Watch::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
         if (endOf(key) <= now.wall && due.names.size() < kExpiredTogether) due.names.push_back(name.name);
         return true;
     });
-    if (may_end && !due.names.empty()) leader.propose(wire::encode(Request{std::move(due)}));
+    if (may_end && !due.names.empty()) leader.propose(net::encodeRequest(due));
     const std::string trouble = fmt::format(
         "{} suspended, because the registry may have lost revocations. Compare `skua admin key list` with your records, "
         "revoke what must not work, and run `skua admin key resume --all`.",

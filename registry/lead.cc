@@ -81,7 +81,7 @@ void Registry::lead(const store::Reader& r, raft::Time now, raft::Leader& leader
 void Registry::raiseLevel(const store::Reader& r, raft::Time now, raft::Leader& leader) {
     if (now.age.value < levelsAt_.value + (now.level < kLevel ? kSecond / 5 : kSecond)) return;
     levelsAt_ = now.age;
-    if (const auto due = levels_.next(r, now.age)) leader.propose(wire::encode(Request{*due}));
+    if (const auto due = levels_.next(r, now.age)) leader.propose(net::encodeRequest(*due));
 }
 
 std::vector<ServerRow> Registry::serversForShards(const Moves& all) const {
@@ -130,7 +130,7 @@ void Registry::assignGroups(const store::Reader& r, const Meta& meta, raft::Time
             set.group.id = id;
             set.group.members = chooseMembers(servers, replicas, n, all->copies);
             assigned_[id] = meta.version;
-            leader.propose(wire::encode(Request{set}));
+            leader.propose(net::encodeRequest(set));
         }
     };
     assign(GroupKind::kCoordinator, 0, 1, false);
@@ -166,7 +166,7 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
             format.made = row.made;
             format.config.value = machineConfig(r, meta, key.id);
             t.token = ++lastToken_;
-            leader.tellHost(server->address.text, wire::encode(raft::HostRequest{format}), t.token);
+            leader.tellHost(server->address.text, net::encodeRequest(format), t.token);
         }
         if (all && done > row.members.size() / 2 && finished++ < kAssignedTogether) {
             if (auto at = assigned_.find(key.id); at == assigned_.end() || at->second != meta.version) {
@@ -174,7 +174,7 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
                 SetGroup set;
                 set.group = row;
                 set.group.formatted = true;
-                leader.propose(wire::encode(Request{set}));
+                leader.propose(net::encodeRequest(set));
             }
         }
         return true;
@@ -237,7 +237,7 @@ void Registry::judgeDisks(const store::Reader& r, const Meta& meta, raft::Time n
                 id.value);
     waiting_ = std::move(waiting);
     leader.trouble("undecided disks", askToConfirm(waiting_));
-    if (!decide.disks.empty()) leader.propose(wire::encode(Request{decide}));
+    if (!decide.disks.empty()) leader.propose(net::encodeRequest(decide));
 }
 
 } // namespace skua::registry

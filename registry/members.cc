@@ -99,7 +99,7 @@ void Registry::noteMembers(const store::Reader& r, const GroupRow& told, raft::L
     if (!known || known->configuration >= told.configuration) return;
     SetGroup set;
     set.group = told;
-    leader.propose(wire::encode(Request{set}));
+    leader.propose(net::encodeRequest(set));
 }
 
 bool Registry::mayHave(const store::Reader& r, ServerId server, ServerRole role) const {
@@ -156,7 +156,7 @@ void Registry::planMoves(const store::Reader& r, raft::Time now, raft::Leader& l
     if (const auto forget = all.toForget()) {
         log::info("metadata server is removed from the map server={} why=\"it is silent and has no groups\"",
                   all.host(forget->id).row.name);
-        leader.propose(wire::encode(Request{*forget}));
+        leader.propose(net::encodeRequest(*forget));
         return;
     }
     const auto move = all.next();
@@ -235,13 +235,13 @@ void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& 
         if (!leads) return true;
         t.token = ++lastToken_;
         const raft::ChangeGroup change{key.id, {row.members, row.learners}, *next};
-        leader.tellHost(leads->address.text, wire::encode(raft::HostRequest{change}), t.token);
+        leader.tellHost(leads->address.text, net::encodeRequest(change), t.token);
         return true;
     });
     Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow& row) {
         if (row.replaced_by.value == 0 || needed.contains(key.id)) return true;
         due = true;
-        leader.propose(wire::encode(Request{DropServer{key.id}}));
+        leader.propose(net::encodeRequest(DropServer{key.id}));
         return true;
     });
     if (!due) mendedFor_ = version;
@@ -269,7 +269,7 @@ void Registry::spreadLeaders(const store::Reader& r, raft::Time now, raft::Leade
         Telling& t = mending_[key.id];
         if (t.token != 0 || now.age < t.not_before) return true;
         t.token = ++lastToken_;
-        leader.tellHost(leader_row->address.text, wire::encode(raft::HostRequest{raft::MoveLeader{key.id, *least}}), t.token);
+        leader.tellHost(leader_row->address.text, net::encodeRequest(raft::MoveLeader{key.id, *least}), t.token);
         leads[leader_row->id]--;
         leads[least->server]++;
         return ++told < kSpreadTogether;

@@ -394,32 +394,11 @@ struct RegistryConfig {
 // The registry's row with this key begins with its RegistryConfig (registry/schema.h:Meta).
 inline constexpr char kMetaTable = 'm';
 // The config in a row of a backup, if it is that row.
-inline std::optional<RegistryConfig> configInRow(std::string_view key, std::string_view value) {
-    RegistryConfig config;
-    const u8* const bytes = reinterpret_cast<const u8*>(value.data());
-    if (key != std::string_view(&kMetaTable, 1) || !wire::get(bytes, bytes + value.size(), config)) return std::nullopt;
-    return config;
-}
+std::optional<RegistryConfig> configInRow(std::string_view key, std::string_view value);
 // When all servers of a new registry answer, each waits this long for every one before it in the order of their names.
 inline constexpr u64 kFormatPrecedence = 5 * kSecond;
 // The request that makes a registry out of these servers. It depends only on its arguments, so it can be repeated.
-inline raft::Format formatOfRegistry(RegistryConfig config, const std::map<std::string, u64>& stores_by_name) {
-    raft::Format format;
-    format.cluster = config.cluster;
-    format.group = kRegistryGroup;
-    format.made = Wall{1};
-    for (const auto& [name, store] : stores_by_name) {
-        ServerRow row;
-        row.id = ServerId{static_cast<u32>(config.registries.size() + 1)};
-        row.name = row.domain = name;
-        row.role = ServerRole::kRegistry;
-        row.store = store;
-        format.members.push_back({row.id, row.store});
-        config.registries.push_back(std::move(row));
-    }
-    format.config.value = wire::encode(config);
-    return format;
-}
+raft::Format formatOfRegistry(RegistryConfig config, const std::map<std::string, u64>& stores_by_name);
 
 // What each metadata server keeps in its folder (raft/process/map_file.h), so that a registry that is lost completely can be made
 // anew.

@@ -1,3 +1,4 @@
+// Compiled alone.
 #include "registry/overview.h"
 
 #include <fmt/format.h>

@@ -201,7 +201,7 @@ raft::Answer Registry::tell(const store::Reader& r, raft::Time now, const raft::
     if (!word) return {Code::Invalid, {}};
     const auto due = levels_.told(r, *word, now);
     if (!due) return {due.error(), {}};
-    if (*due) leader.propose(wire::encode(Request{**due}));
+    if (*due) leader.propose(net::encodeRequest(**due));
     return {{}, wire::encode(Done{})};
 }
 

@@ -67,7 +67,7 @@ struct Question {
 
 bool Shard::fits(const store::Reader& rows, Wall now, std::string_view body) {
     Request request;
-    if (body.empty() || !wire::decode(body, request)) return true;
+    if (body.empty() || !decodeRequest(body, request)) return true;
     return std::visit(Question{rows, now}, request);
 }
 

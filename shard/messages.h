@@ -631,6 +631,10 @@ using Request =
                  OpenPath, ListKeys, OrderDirectory, BeginUpload, AddPart, FinishUpload, AbortUpload, GetUpload, ListUploads,
                  ReadSnapshot, GetVolumeOf, GetSnapshots, DiffSnapshots, Freeze, Cut, DropSnapshot>;
 
+// wire::decode and wire::levelOf for this variant. They are slow to compile, so only request_codec.cc does it.
+[[nodiscard]] bool decodeRequest(std::string_view body, Request& request);
+u32 levelOf(const Request& request);
+
 // Format's config.
 struct ShardConfig {
     ClusterId cluster;

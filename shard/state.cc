@@ -1,3 +1,4 @@
+// Compiled alone.
 #include "shard/state.h"
 #include <sys/stat.h>
 #include <algorithm>
@@ -68,7 +69,7 @@ constexpr bool kFromMemory = std::is_constructible_v<
 void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& command, const net::Keys& keys) {
     Request request;
     const std::optional<ShardConfig> config = Config::get(rows, {});
-    if (!config || !wire::decode(command.body, request)) return;
+    if (!config || !decodeRequest(command.body, request)) return;
     std::vector<raft::LateAnswer> late;
     Context ctx{rows, now, command.client, command.request, command.server, command.own, *config, keys, late, {}, {}};
     ctx.limits = command.limits.get();
@@ -137,7 +138,7 @@ void noteVisit(Visitors& visitors, const Reading& r, const Op& op) {
 // A full disk must not keep a holder from returning leases, or from removing files.
 bool onlyFrees(std::string_view batch) {
     Request request;
-    if (!wire::decode(batch, request)) return false;
+    if (!decodeRequest(batch, request)) return false;
     return std::ranges::all_of(std::get<CommitBatch>(request).decisions, [](const Decision& d) {
         return std::holds_alternative<ReturnLease>(d.action) || std::holds_alternative<Unlink>(d.action) ||
                std::holds_alternative<RemoveDirHere>(d.action);
@@ -204,7 +205,7 @@ void Shard::summarize(const store::Reader& rows, raft::GroupSummary& summary) co
 bool Shard::clientsMayAsk(std::string_view body) const {
     if (net::isOneOf<SetPolicy>(body)) {
         Request request;
-        return !wire::decode(body, request) || std::get<SetPolicy>(request).dir != kRoot;
+        return !decodeRequest(body, request) || std::get<SetPolicy>(request).dir != kRoot;
     }
     return net::isOneOf<Lookup, GetAttr, ReadDir, Open, OpenNamed, Spans, ReadLink, GetXattr, ListXattr, GetParent, Versions,
                         PastContents, ListPast, GetPolicy, Usage, Check, CheckTotals, Endangered, GetRepairs, GetMoves, GetLock,
@@ -235,11 +236,11 @@ Result<> Shard::recallLeases(const Reading& reading, const Request& request) {
 
 Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Command& command) {
     Request request;
-    if (!wire::decode(command.body, request)) return kUndecodable;
+    if (!decodeRequest(command.body, request)) return kUndecodable;
     // The coordinator may reach a level a moment earlier, and would take a refusal for the outcome of its step.
-    if (std::holds_alternative<Step>(request) && wire::levelOf(request) >= std::max(levelFor(Feature::kVolumes), now.level + 1))
+    if (std::holds_alternative<Step>(request) && shard::levelOf(request) >= std::max(levelFor(Feature::kVolumes), now.level + 1))
         return Error(Code::Busy, "this shard has not reached the cluster's level yet");
-    TRY_OK(raft::levelAllows(now, wire::levelOf(request)));
+    TRY_OK(raft::levelAllows(now, shard::levelOf(request)));
     const ShardConfig* c = config(rows);
     if (!c) return kNotFormatted;
     const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get(), command.limits.get()};
@@ -272,7 +273,7 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
 
 std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time now, const raft::Command& command, bool last) {
     Request request;
-    if (!wire::decode(command.body, request)) return raft::Answer{kUndecodable, {}};
+    if (!decodeRequest(command.body, request)) return raft::Answer{kUndecodable, {}};
     const ShardConfig* c = config(rows);
     if (!c) return raft::Answer{kNotFormatted, {}};
     const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get(), command.limits.get()};
@@ -336,7 +337,7 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
 
 void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command& command, raft::Outcome& outcome) {
     Request request;
-    if (!wire::decode(command.body, request)) {
+    if (!decodeRequest(command.body, request)) {
         outcome.answer = raft::Answer{kUndecodable, {}};
         return;
     }
@@ -474,10 +475,10 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     purgeWhatIsDue(rows, now, leader);
     sendOutbox(rows, now, leader);
     leading_->watchers.forgetOld(now.age);
-    for (const u64 token : std::exchange(leading_->expired_leases, {})) leader.propose(wire::encode(Request(EndLeases{token})));
+    for (const u64 token : std::exchange(leading_->expired_leases, {})) leader.propose(net::encodeRequest(EndLeases{token}));
     for (const InodeId dir : std::exchange(leading_->unordered, {}))
         if (const auto row = Inodes::get(rows, {dir}); row && row->directory && row->directory->order == Order::kNone)
-            leader.propose(wire::encode(Request(OrderDirectory{dir})));
+            leader.propose(net::encodeRequest(OrderDirectory{dir}));
     if (!config(rows)) return;
     leading_->quotas.report(rows, config_->shard, now.age, leader, lastToken_);
     if (!disks_) return;
@@ -486,10 +487,10 @@ void Shard::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
         leading_->ranks.report(rows, config_->shard, leading_->reclaim.took(), now.age, leader, lastToken_);
     if (now.has(Feature::kQuotas))
         if (auto sooner = leading_->reclaim.look(rows, *disks_, leading_->ranks, shardCount(rows, *config_), now.age))
-            leader.propose(wire::encode(Request(std::move(*sooner))));
+            leader.propose(net::encodeRequest(*sooner));
     leading_->repairs.look(rows, *disks_, now.age);
     for (const BlockServiceId disk : leading_->repairs.toRetire(rows, *disks_, now.age))
-        leader.propose(wire::encode(Request(RetireService{disk})));
+        leader.propose(net::encodeRequest(RetireService{disk}));
 }
 
 void Shard::purgeWhatIsDue(const store::Reader& rows, raft::Time now, raft::Leader& leader) {
@@ -508,7 +509,7 @@ void Shard::purgeWhatIsDue(const store::Reader& rows, raft::Time now, raft::Lead
     if (!l.earliest->due(now)) return;
     l.purging = true;
     l.purge_asked = now.age;
-    const std::string purge = wire::encode(Request(Purge{kPurgeRows}));
+    const std::string purge = net::encodeRequest(Purge{kPurgeRows});
     if (now.sure) leader.propose(purge);
     else leader.proposeAt(now.wall, purge);
 }
@@ -517,7 +518,7 @@ void Shard::deliver(const OutboxKey& key, const OutboxMessage& message, bool not
     const u64 token = ++lastToken_;
     leading_->calls.emplace(token, key);
     const u64 number = key.number | (nothing_before ? kNothingBefore : 0);
-    leader.call(groupOf(key.to), wire::encode(Request(Deliver{config_->shard, number, message})), token);
+    leader.call(groupOf(key.to), net::encodeRequest(Deliver{config_->shard, number, message}), token);
 }
 
 void Shard::sendOutbox(const store::Reader& rows, raft::Time now, raft::Leader& leader) {
@@ -584,7 +585,7 @@ void Shard::heard(const store::Reader&, raft::Time now, u64 token, const Result<
     if (taken == 0) return;
     s.first_since = now.age;
     s.first_told = false;
-    leader.propose(wire::encode(Request(Delivered{key.to, taken})));
+    leader.propose(net::encodeRequest(Delivered{key.to, taken}));
 }
 
 } // namespace skua::shard

@@ -9,53 +9,79 @@
 UNIT_SOURCES := $(sort $(shell find tests/unit -name '*_test.cc'))
 unitProgram = $(O)/tests/unit/$(basename $(notdir $(1)))
 UNIT_TESTS := $(foreach s,$(UNIT_SOURCES),$(call unitProgram,$(s)))
-$(foreach s,$(UNIT_SOURCES),$(eval $(call unitProgram,$(s)): $(call objects,$(s))))
-# What several unit tests share is compiled once.
-TEST_SUPPORT := $(O)/tests/libsupport.a
-$(TEST_SUPPORT): $(call objects,$(wildcard tests/unit/support/*.cc))
-	@mkdir -p $(@D)
-	$(Q)rm -f $@ && ar rcs $@ $^
-SIM := $(if $(wildcard tests/sim/main.cc),$(O)/tests/skua-sim)
-TOOLS := $(patsubst tests/tools/%.cc,$(O)/tests/%,$(wildcard tests/tools/*.cc))
+SUPPORT_SOURCES := $(wildcard tests/unit/support/*.cc)
+TOOL_SOURCES := $(wildcard tests/tools/*.cc)
+SIM := $(O)/tests/skua-sim
 SCALE := $(O)/tests/skua-scale
-ALL_LIBS := $(foreach l,s3 s3protocol fuse cli client blocks shard cdc registry raft core,$(O)/lib$(l).a)
+toolPrograms = $(patsubst tests/tools/%.cc,$(O)/tests/%,$(1))
+# The tests run these tools. The others measure, and `make check` builds them.
+TEST_TOOL_SOURCES := $(addprefix tests/tools/,block_refs.cc protocol.cc vfs_calls.cc)
+TEST_TOOLS := $(call toolPrograms,$(TEST_TOOL_SOURCES))
+MEASURING_TOOLS := $(call toolPrograms,$(filter-out $(TEST_TOOL_SOURCES),$(TOOL_SOURCES)))
 SUITES ?=
 $(call objects,$(shell find tests -name '*.cc')): | deps-compile-tests
+$(foreach h,$(wildcard tests/precompiled/*_tests.h),$(O)/precompiled/O0/$(h).gch): | deps-compile-tests
 
-$(UNIT_TESTS): $(TEST_SUPPORT) $(ALL_LIBS)
+# The tests' own code is not optimised. They share the product as one library, which calls its own copies of inline functions.
+unoptimisedTests = $(eval $(call compiledWith,$(O),$(call objects,$(1)),$(2),-O0))
+CORE_TESTS := $(filter tests/unit/core/% tests/unit/s3/%,$(UNIT_SOURCES))
+CLIENT_TESTS := $(filter tests/unit/client/% tests/unit/fuse/%,$(UNIT_SOURCES)) tests/unit/support/client_world.cc \
+    tests/tools/block_refs.cc tests/tools/protocol.cc
+GROUP_WORLD := $(wildcard tests/unit/support/group_world*.cc) # It simulates for long, so it is optimised.
+$(call unoptimisedTests,$(CORE_TESTS),tests/precompiled/core_tests.h)
+$(call unoptimisedTests,$(CLIENT_TESTS),tests/precompiled/client_tests.h)
+$(call unoptimisedTests,$(filter-out $(CORE_TESTS) $(CLIENT_TESTS) $(GROUP_WORLD),$(UNIT_SOURCES) $(SUPPORT_SOURCES)),tests/precompiled/server_tests.h)
+$(eval $(call compiledWith,$(O),$(call objects,tests/tools/vfs_calls.cc),$(HEADER_client)))
+TEST_LIBS := -lfuse3 -lpugixml $(LIBS)
+PRODUCT_LIBRARY := $(O)/tests/libproduct.so
+$(PRODUCT_LIBRARY): $(call linked,$(PRODUCT))
+	$(call step,LINK $@,1)
 	@mkdir -p $(@D)
-	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) $(TEST_SUPPORT) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group -lfuse3 -lpugixml -lcpp-httplib -lgtest -lgtest_main $(LIBS)
-$(O)/tests/skua-sim: $(call libraryObjects,sim) $(filter-out %/libs3.a %/libs3protocol.a %/libfuse.a %/libcli.a,$(ALL_LIBS))
+	$(Q)$(CXX) $(LDFLAGS) -shared -Wl,-Bsymbolic-functions,-soname,$(@F) -o $@ $(filter %.o,$^) $(filter-out -ljemalloc,$(TEST_LIBS))
+TEST_SUPPORT := $(O)/tests/libsupport.a
+$(TEST_SUPPORT): $(call objects,$(SUPPORT_SOURCES))
 	@mkdir -p $(@D)
-	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(LIBS)
-$(SCALE): $(call libraryObjects,scale) $(ALL_LIBS)
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(ALL_LIBS) -Wl,--end-group $(LIBS)
-$(O)/tests/%: $(O)/obj/tests/tools/%.o $(ALL_LIBS)
-	@mkdir -p $(@D)
-	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) $(LDFLAGS) -o $@ $< -Wl,--start-group $(ALL_LIBS) -Wl,--end-group $(LIBS)
+	$(Q)rm -f $@ && ar rcs $@ $^
+
+# $(call linkTest,LIBRARIES)
+define linkTest
+$(call step,LINK $@,0.3)
+@mkdir -p $(@D)
+$(Q)$(CXX) $(LDFLAGS) -o $@ $(filter %.o %.a %.so,$^) $(1) $(TEST_LIBS)
+endef
+WITH_PRODUCT := $(PRODUCT_LIBRARY) -Wl,-rpath,'$$ORIGIN:$$ORIGIN/..'
+$(foreach s,$(UNIT_SOURCES),$(eval $(call unitProgram,$(s)): $(call objects,$(s)) $(TEST_SUPPORT)))
+$(UNIT_TESTS): | $(PRODUCT_LIBRARY)
+	$(call linkTest,$(WITH_PRODUCT) -lcpp-httplib -lgtest -lgtest_main)
+$(TEST_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o | $(PRODUCT_LIBRARY)
+	$(call linkTest,$(WITH_PRODUCT))
+SERVERS_AND_CLIENT := client blocks shard cdc registry raft map store core
+$(MEASURING_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o $(call linked,$(SERVERS_AND_CLIENT))
+	$(call linkTest)
+$(SIM): $(call linked,sim $(SERVERS_AND_CLIENT) admin bulk)
+	$(call linkTest)
+$(SCALE): $(call linked,scale $(SERVERS_AND_CLIENT) admin bulk)
+	$(call linkTest)
 
 # Fuzz targets are a flavour of their own: everything they link is instrumented.
 FUZZ_O := build/fuzz
-FUZZ_TARGETS := $(patsubst tests/fuzz/%.cc,%,$(wildcard tests/fuzz/*_fuzz.cc))
-FUZZ_LIBS := $(foreach l,s3protocol blocks shard cdc registry raft core,$(FUZZ_O)/lib$(l).a)
-FUZZ_FLAGS := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSKUA_SANITIZED -O1
-ifeq ($(O),$(FUZZ_O))
-fuzz-binaries: $(foreach t,$(FUZZ_TARGETS),$(O)/tests/fuzz/$(t))
-$(O)/tests/fuzz/%: $(O)/obj/tests/fuzz/%.o $(FUZZ_LIBS)
+FUZZ_SOURCES := $(wildcard tests/fuzz/*_fuzz.cc)
+FUZZ_TARGETS := $(FUZZ_SOURCES:%.cc=$(FUZZ_O)/%)
+FUZZED := s3protocol blocks shard cdc registry raft map store core
+FUZZ_FLAGS := $(LANGUAGE_FLAGS) -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recover=all -DSKUA_SANITIZED -O0 \
+    -fsanitize-coverage-ignorelist=tests/fuzz/uncovered.txt
+$(eval $(call compiledIn,$(FUZZ_O),$$(FUZZ_FLAGS),clang++-19))
+$(call librariesIn,$(FUZZ_O),$(FUZZED))
+$(eval $(call compiledWith,$(FUZZ_O),$(FUZZ_SOURCES:%.cc=$(FUZZ_O)/obj/%.o),$(HEADER_raft)))
+$(FUZZ_SOURCES:%.cc=$(FUZZ_O)/obj/%.o): | deps-compile-tests
+$(FUZZ_TARGETS): $(FUZZ_O)/%: $(FUZZ_O)/obj/%.o $(call objectsIn,$(FUZZ_O),$(FUZZED)) $(call unitLists,$(FUZZED))
+	$(call step,LINK $@,2)
 	@mkdir -p $(@D)
-	$(if $(V),,@echo "  LINK $@")
-	$(Q)$(CXX) -fuse-ld=lld-19 -fsanitize=fuzzer,address,undefined -o $@ $< -Wl,--start-group $(FUZZ_LIBS) -Wl,--end-group -lpugixml $(LIBS_CORE)
-else
-fuzz-binaries:
-	+@$(MAKE) --no-print-directory O=$(FUZZ_O) CXX=clang++-19 EXTRA='$(FUZZ_FLAGS)' fuzz-binaries
-endif
+	$(Q)$(CXX) -fuse-ld=lld-19 -fsanitize=fuzzer,address,undefined -Wl,--as-needed,--gc-sections -o $@ $(filter %.o,$^) -lpugixml $(LIBS_CORE)
+fuzz-binaries: $(FUZZ_TARGETS)
 
-test-binaries: all $(UNIT_TESTS) $(SIM) $(SCALE) $(TOOLS)
+test-binaries: all $(SIM) $(SCALE) $(UNIT_TESTS) $(TEST_TOOLS)
+measuring-tools: $(MEASURING_TOOLS)
 
 # Programs that only tests use. `make` alone does not install them.
 test-tools: deps
@@ -74,10 +100,13 @@ ifneq ($(USUAL),)
 	+@$(MAKE) --no-print-directory SAN=thread test
 endif
 
+# It calls make for each part, with as many jobs as fit.
+check: test-tools
+	@MAKEFLAGS= MAKELEVEL= python3 tests/check.py $(PARTS)
+
 SEED ?= 1
 RUNS ?= $(if $(TRACE),1,20)
 sim: $(SIM)
-	$(if $(SIM),,@echo "there is no simulator yet: docs/status.md" >&2; exit 1)
 	@$(SIM) --seed $(SEED) --runs $(RUNS) $(if $(TRACE),--trace) $(FLAGS)
 
 demo: all
@@ -100,4 +129,4 @@ lint: | deps-lint
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')
 	@python3 tests/new_files.py
 
-.PHONY: test test-tools test-long test-binaries fuzz-binaries sim demo bench bench-record bench-rig scale lint protocol
+.PHONY: check test test-tools test-long test-binaries measuring-tools fuzz-binaries sim demo bench bench-record bench-rig scale lint protocol

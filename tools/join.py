@@ -4,23 +4,25 @@ nothing takes half the time.
 
     tools/join.py OUT NAME: FILE... NAME: FILE...
 
-It writes OUT/NAME-N.cc, OUT/NAME.list (what is in them) and OUT/units.mk (UNITS_NAME := ...), where they have changed.
+It writes OUT/NAME-FOLDER-N.cc, OUT/NAME.list (what is in them) and OUT/units.mk (UNITS_NAME := ...), where they have changed.
 
-Files of one unit share their unnamed namespaces. Two files are joined only if neither uses a name that the other one defines
-there; what this reading of the text overlooks is a compiler error, and is mended by another name. A file that includes the
-kernel's headers stays alone, since those define again what the C library defines. So does one that includes RocksDB's:
-clients use the rest of core/, and would take twice as long to start if they had to load that library. And so does one
-that configures a library by a macro.
+The files of a unit come from one folder, so they use the same templates, and a change seldom moves files of other folders.
+They share their unnamed namespaces. Two files are joined only if neither uses a name that the other one defines there; what
+this reading of the text overlooks is a compiler error, and is mended by another name.
+
+A file that includes the kernel's headers stays alone, since those define again what the C library defines. So does one that
+configures a library by a macro. Such units get no precompiled header either (BARE_UNITS). A file that is slow to compile
+stays alone if it has the line "// Compiled alone.", so that a change of its neighbours does not wait for it.
 """
 
 import os
 import re
 import sys
 
-MOST_LINES = 2500  # of a unit: one that has changed is soon made again, and every processor has its share
+MOST_LINES = 1200  # of a unit: one that has changed is soon made again, and every processor has its share
 ALONE = set(os.environ.get("JOIN_ALONE", "").split())  # sources that will change often: each is a unit of its own
-NO_NAMES = {"sizeof", "static_assert", "alignas", "decltype", "requires", "operator"}
-UNIT_TOKENS = re.compile(r"[A-Za-z_]\w*")
+NO_NAMES = set("sizeof static_assert alignas decltype requires operator const noexcept struct void bool int u8 u16 u32 u64".split())
+UNIT_TOKENS = re.compile(r"(?<![\w.])(?<!->)(?<!std::)[A-Za-z_]\w*")  # members are never names of an unnamed namespace
 DEFINED = re.compile(
     r"\b(?:struct|class|enum class|enum|union|concept)\s+(\w+)"  # types
     r"|\busing\s+(\w+)\s*="
@@ -53,6 +55,7 @@ def unnamed_parts(code: str) -> str:
 
 def names_of(code: str) -> set[str]:
     declared = re.sub(r"=[^=;]*;", "=;", unnamed_parts(code))  # what a constant is made of is defined elsewhere
+    declared = re.sub(r"\busing [\w:]+;|\btemplate <[^<>]*>|\w+::\w+", " ", declared)  # these define nothing in the namespace
     found = {name for match in DEFINED.finditer(declared) for name in match.groups() if name}
     found = {name for name in found if name not in NO_NAMES and not re.fullmatch(r"[A-Z][A-Z_]+", name)}  # TEST(...) is used, not defined
     found |= set(re.findall(r"^\s*#\s*define\s+(\w+)", code, re.MULTILINE))
@@ -76,6 +79,7 @@ class Unit:
     def __init__(self) -> None:
         self.files: list[str] = []
         self.lines = 0
+        self.bare = False
         self.names: set[str] = set()
         self.words: set[str] = set()
 
@@ -96,14 +100,28 @@ def joined(files: list[str]) -> list[Unit]:
             text = f.read()
         code = blanked(text)
         names, words, lines = names_of(code), set(UNIT_TOKENS.findall(code)), text.count("\n")
-        if re.search(r"^#include (<linux/|.*rocksdb|.*-inl)|^#define (SPDLOG|XXH)_", text, re.MULTILINE) or path in ALONE:
+        bare = bool(re.search(r"^#include (<linux/|.*-inl)|^#define (SPDLOG|XXH|OPENSSL|BOOST|FUSE)_", text, re.MULTILINE))
+        if bare or path in ALONE or "// Compiled alone.\n" in text:
             lines = MOST_LINES
         unit = next((u for u in units if u.takes(lines, names, words)), None)
         if unit is None:
             unit = Unit()
             units.append(unit)
         unit.add(path, lines, names, words)
+        unit.bare = bare
     return units
+
+
+def units_of(library: str, files: list[str]) -> dict[str, Unit]:
+    """The units of a library, by their names."""
+    folders: dict[str, list[str]] = {}
+    for path in files:
+        folders.setdefault("".join(os.path.dirname(path).split("/")[1:2]), []).append(path)
+    prefixes = {folder: library if folder in ("", library) else f"{library}-{folder}" for folder in folders}
+    groups: dict[str, list[str]] = {}
+    for folder, paths in folders.items():
+        groups.setdefault(prefixes[folder], []).extend(paths)
+    return {f"{prefix}-{n}": unit for prefix, paths in groups.items() for n, unit in enumerate(joined(paths))}
 
 
 def main() -> None:
@@ -117,15 +135,12 @@ def main() -> None:
             members.append(word)
     make = ""
     for library, members in libraries.items():
-        names = []
-        listed = ""
-        for n, unit in enumerate(joined(members)):
-            name = f"{library}-{n}"
-            names.append(name)
-            listed += f"{name}: {' '.join(unit.files)}\n"
+        units = units_of(library, members)
+        for name, unit in units.items():
             write_if_changed(f"{out}/{name}.cc", "".join(f'#include "{path}"\n' for path in unit.files))
-        write_if_changed(f"{out}/{library}.list", listed)
-        make += f"UNITS_{library} := {' '.join(names)}\n"
+        write_if_changed(f"{out}/{library}.list", "".join(f"{name}: {' '.join(unit.files)}\n" for name, unit in units.items()))
+        make += f"UNITS_{library} := {' '.join(units)}\n"
+        make += f"BARE_UNITS += {' '.join(name for name, unit in units.items() if unit.bare)}\n"
     write_if_changed(f"{out}/units.mk", make)
 
 

@@ -42,15 +42,15 @@ void dropNameless(const store::Reader& rows, const Job& job, ShardId shard, cons
     const std::vector<SnapshotInfo> named = list(rows, job.volume).snapshots;
     for (const SnapshotId id : there)
         if (id < job.snapshot.id && !std::ranges::binary_search(named, id, {}, &SnapshotInfo::id) && !rows.failed())
-            leader.call(groupOf(shard), wire::encode(shard::Request(shard::DropSnapshot{job.volume, id})), /*token=*/0);
+            leader.call(groupOf(shard), net::encodeRequest(shard::DropSnapshot{job.volume, id}), /*token=*/0);
 }
 
-shard::Request requestOf(const Job& job) {
+std::string encodedRequestOf(const Job& job) {
     switch (job.phase) {
-        case Phase::kFreezing: return shard::Freeze{job.volume, job.snapshot.id};
-        case Phase::kCutting: return shard::Cut{job.volume, job.snapshot.id};
-        case Phase::kDropping: return shard::DropSnapshot{job.volume, job.snapshot.id};
-        default: return shard::GetSnapshots{job.volume};
+        case Phase::kFreezing: return net::encodeRequest(shard::Freeze{job.volume, job.snapshot.id});
+        case Phase::kCutting: return net::encodeRequest(shard::Cut{job.volume, job.snapshot.id});
+        case Phase::kDropping: return net::encodeRequest(shard::DropSnapshot{job.volume, job.snapshot.id});
+        default: return net::encodeRequest(shard::GetSnapshots{job.volume});
     }
 }
 
@@ -91,13 +91,13 @@ bool Driver::hasRoomFor(const Request& request) const {
 
 void Driver::end(TxnId id, Running& running, const Error& error, raft::Leader& leader) {
     running.ended = true;
-    leader.propose(wire::encode(Request(PhaseDone{id, static_cast<u8>(running.job.phase), error})));
+    leader.propose(net::encodeRequest(PhaseDone{id, static_cast<u8>(running.job.phase), error}));
 }
 
 void Driver::askShards(TxnId id, Running& running, raft::Leader& leader, u64& last_token) {
     running.asked = true;
     running.unanswered = running.job.snapshot.shards;
-    const std::string body = wire::encode(requestOf(running.job));
+    const std::string body = encodedRequestOf(running.job);
     for (u16 shard = 0; shard < running.job.snapshot.shards; shard++) {
         calls_[++last_token] = {id, running.job.phase, ShardId{shard}};
         leader.call(groupOf(ShardId{shard}), body, last_token);
@@ -178,7 +178,7 @@ void Driver::followSchedules(const store::Reader& rows, raft::Time now, raft::Le
         tried->second = now.age;
         busy.insert(key.volume);
         const std::string& series = due->series.name;
-        leader.propose(wire::encode(Request(CreateSnapshot{key.volume, timeName(series, now.wall), {}, series})));
+        leader.propose(net::encodeRequest(CreateSnapshot{key.volume, timeName(series, now.wall), {}, series}));
         return true;
     });
     scheduled_ = scheduled_ || rows.failed();

@@ -1,3 +1,4 @@
+// Compiled alone.
 #include "client/meta/metadata.h"
 
 #include <algorithm>

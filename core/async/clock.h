@@ -63,10 +63,7 @@ public:
     Sleep(const Sleep&) = delete;
     ~Sleep() { clock_.disarm(*this); }
     bool await_ready() const noexcept { return false; }
-    void await_suspend(std::coroutine_handle<> h) noexcept {
-        waiter_ = h;
-        clock_.arm(*this, Monotonic{clock_.now().value + ns_});
-    }
+    void await_suspend(std::coroutine_handle<> h) noexcept;
     void await_resume() const noexcept {}
 
 private:
@@ -76,10 +73,6 @@ private:
     std::coroutine_handle<> waiter_;
 };
 
-inline Task<> sleepFor(Clock& clock, u64 ns) {
-    Sleep nap(clock, ns);
-    co_await nap;
-    co_return Ok{};
-}
+Task<> sleepFor(Clock& clock, u64 ns);
 
 } // namespace skua

@@ -160,7 +160,7 @@ Ring::~Ring() {
     }
     poller_.reset();
     if (bellFd_ >= 0) ::close(bellFd_);
-    ReadyQueue::queue.clear(); // of this thread's only ring
+    ReadyQueue::clear(); // of this thread's only ring
 }
 
 // --- operations -------------------------------------------------------------------------------------

@@ -33,33 +33,16 @@ public:
     public:
         Waiter(Event& event, Clock* clock, u64 limit_ns) : event_(event), clock_(clock), limit_ns_(limit_ns) {}
         Waiter(const Waiter&) = delete;
-        ~Waiter() {
-            if (clock_) clock_->disarm(*this);
-            if (waiting_) event_.waiters_.erase(place_);
-        }
+        ~Waiter();
         bool await_ready() const noexcept { return event_.set_; }
-        void await_suspend(std::coroutine_handle<> h) noexcept {
-            handle_ = h;
-            place_ = event_.waiters_.insert(event_.waiters_.end(), this);
-            waiting_ = true;
-            if (clock_) clock_->arm(*this, Monotonic{clock_->now().value + limit_ns_});
-        }
+        void await_suspend(std::coroutine_handle<> h) noexcept;
         // False: the limit passed first.
         bool await_resume() noexcept { return !timedOut_; }
 
     private:
         friend Event;
-        void fire() override {
-            event_.waiters_.erase(place_);
-            waiting_ = false;
-            timedOut_ = true;
-            ReadyQueue::push(handle_);
-        }
-        void wake() {
-            if (clock_) clock_->disarm(*this);
-            waiting_ = false;
-            ReadyQueue::push(handle_);
-        }
+        void fire() override;
+        void wake();
         Event& event_;
         Clock* clock_;
         u64 limit_ns_;
@@ -71,11 +54,7 @@ public:
     Waiter wait(Clock& clock, u64 limit_ns) { return Waiter(*this, &clock, limit_ns); }
 
 private:
-    void wakeAll() {
-        auto all = std::move(waiters_);
-        waiters_.clear();
-        for (Waiter* w : all) w->wake();
-    }
+    void wakeAll();
     bool set_ = false;
     std::list<Waiter*> waiters_;
 };
@@ -98,15 +77,7 @@ public:
         void await_resume() const noexcept {}
     };
     Acquire acquire() { return Acquire{*this}; }
-    void release() {
-        if (waiters_.empty()) {
-            free_++;
-            return;
-        }
-        auto h = waiters_.front();
-        waiters_.pop_front();
-        ReadyQueue::push(h);
-    }
+    void release();
     u64 free() const { return free_; }
 
 private:
@@ -118,41 +89,19 @@ private:
 // dropped as new ones are added; that costs the same however many run.
 class TaskGroup {
 public:
-    TaskGroup() = default;
+    TaskGroup();
     TaskGroup(const TaskGroup&) = delete;
-    ~TaskGroup() { CHECK(running_ == 0); }
+    ~TaskGroup();
 
     // Starts it now, on this stack, up to its first wait.
-    void spawn(Task<> task) {
-        done_.clear();
-        running_++;
-        const Place at = tasks_.emplace(tasks_.end());
-        at->emplace(run(std::move(task), at));
-        (*at)->start();
-    }
+    void spawn(Task<> task);
     std::size_t running() const { return running_; }
     // Waits until nothing runs, including what is spawned meanwhile.
-    Task<> all() {
-        while (running_ > 0) {
-            auto finished = finished_.wait();
-            (void)co_await finished;
-        }
-        done_.clear();
-        co_return Ok{};
-    }
+    Task<> all();
 
 private:
     using Place = std::list<std::optional<Task<>>>::iterator;
-    Task<> run(Task<> task, Place at) {
-        {
-            Task<> own = std::move(task); // goes as soon as it has ended, with all that its parameters hold
-            (void)co_await std::move(own);
-        }
-        // Only moved: it still runs. It has ended before anybody can add or wait for another.
-        done_.splice(done_.end(), tasks_, at);
-        if (--running_ == 0) finished_.pulse();
-        co_return Ok{};
-    }
+    Task<> run(Task<> task, Place at);
     std::list<std::optional<Task<>>> tasks_, done_;
     std::size_t running_ = 0;
     Event finished_;

@@ -12,10 +12,8 @@
 #pragma once
 
 #include <coroutine>
-#include <deque>
 #include <exception>
-#include <list>
-#include <optional>
+#include <new>
 #include <utility>
 #include "core/base/result.h"
 
@@ -23,44 +21,52 @@ namespace skua {
 
 // The coroutines of this thread that can go on now, in the order in which they became able to.
 struct ReadyQueue {
-    static inline thread_local std::deque<std::coroutine_handle<>> queue;
-    static void push(std::coroutine_handle<> h) { queue.push_back(h); }
-    static bool empty() { return queue.empty(); }
-    static void drain() {
-        while (!queue.empty()) {
-            auto h = queue.front();
-            queue.pop_front();
-            h.resume();
+    static void push(std::coroutine_handle<> h) noexcept;
+    static bool empty();
+    static void drain();
+    static void clear();
+};
+
+// The part of a Task's promise that is the same for every T. What it does in task.cc is not compiled into each coroutine.
+struct TaskPromise {
+    struct WakeParent {
+        TaskPromise& promise;
+        bool await_ready() noexcept { return false; }
+        void await_suspend(std::coroutine_handle<>) noexcept {
+            if (promise.parent) ReadyQueue::push(promise.parent);
         }
-    }
+        void await_resume() noexcept {}
+    };
+    std::suspend_always initial_suspend() noexcept { return {}; }
+    WakeParent final_suspend() noexcept { return {*this}; }
+    void unhandled_exception() noexcept { std::terminate(); }
+
+    // Runs the coroutine `own` up to its first wait. False: it has finished, and `awaiting` goes on at once.
+    bool startFor(std::coroutine_handle<> awaiting, std::coroutine_handle<> own) noexcept;
+
+    std::coroutine_handle<> parent; // null as long as the parent is on the stack, inside startFor()
 };
 
 // Task<> carries nothing (Ok); Task<Result<X>> carries a value or an Error.
 template <class T = Ok>
 class [[nodiscard]] Task {
 public:
-    struct promise_type {
-        std::coroutine_handle<> parent;
-        bool starting = false; // the parent is on the stack, inside await_suspend
-        std::optional<T> value;
-
-        Task get_return_object() { return Task(std::coroutine_handle<promise_type>::from_promise(*this)); }
-        std::suspend_always initial_suspend() noexcept { return {}; }
-        auto final_suspend() noexcept {
-            struct WakeParent {
-                bool await_ready() noexcept { return false; }
-                void await_suspend(std::coroutine_handle<promise_type> h) noexcept {
-                    if (auto& p = h.promise(); p.parent && !p.starting) ReadyQueue::push(p.parent);
-                }
-                void await_resume() noexcept {}
-            };
-            return WakeParent{};
+    struct promise_type : TaskPromise {
+        promise_type() {}
+        ~promise_type() {
+            if (returned) value.~T();
         }
+        Task get_return_object() noexcept { return Task(std::coroutine_handle<promise_type>::from_promise(*this)); }
         template <class U>
         void return_value(U&& v) {
-            value.emplace(std::forward<U>(v));
+            ::new (&value) T(std::forward<U>(v));
+            returned = true;
         }
-        void unhandled_exception() { std::terminate(); }
+
+        bool returned = false;
+        union {
+            T value;
+        };
     };
 
     Task(Task&& o) noexcept : h_(std::exchange(o.h_, {})) {}
@@ -75,26 +81,17 @@ public:
         if (h_) h_.destroy();
     }
 
-    auto operator co_await() && noexcept {
-        struct Awaiter {
-            std::coroutine_handle<promise_type> h;
-            bool await_ready() noexcept { return false; }
-            bool await_suspend(std::coroutine_handle<> parent) noexcept {
-                auto& p = h.promise();
-                p.parent = parent;
-                p.starting = true;
-                h.resume();
-                p.starting = false;
-                return !h.done(); // false: it is already finished, the parent goes on
-            }
-            T await_resume() { return std::move(*h.promise().value); }
-        };
-        return Awaiter{h_};
-    }
+    struct Awaiter {
+        std::coroutine_handle<promise_type> h;
+        bool await_ready() noexcept { return false; }
+        bool await_suspend(std::coroutine_handle<> parent) noexcept { return h.promise().startFor(parent, h); }
+        T await_resume() noexcept { return std::move(h.promise().value); }
+    };
+    Awaiter operator co_await() && noexcept { return Awaiter{h_}; }
 
     void start() { h_.resume(); } // for a root: one that nobody awaits
     bool done() const { return h_.done(); }
-    T take() { return std::move(*h_.promise().value); }
+    T take() { return std::move(h_.promise().value); }
 
 private:
     explicit Task(std::coroutine_handle<promise_type> h) : h_(h) {}

@@ -48,6 +48,25 @@ Code fromErrno(int errnum) {
     return Code::Io;
 }
 
+Error::Error(Code c, std::string_view d) : code(c), detail(d.substr(0, kMaxDetail)) {}
+Error::Error(const Error&) = default;
+Error::Error(Error&&) noexcept = default;
+Error& Error::operator=(const Error&) = default;
+Error& Error::operator=(Error&&) noexcept = default;
+Error::~Error() = default;
+
+Error Error::exists(InodeId what) {
+    Error e(Code::Exists);
+    e.inode = what;
+    return e;
+}
+
+Error Error::notLeader(ServerId who) {
+    Error e(Code::NotLeader);
+    e.leader = who;
+    return e;
+}
+
 std::string Error::message() const {
     std::string all(text(code));
     if (!detail.empty()) all += ": " + detail;

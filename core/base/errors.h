@@ -64,19 +64,17 @@ struct Error {
     std::string detail; // at most kMaxDetail bytes: the object, and what to do
     FIELDS(code, leader, inode, detail)
 
+    // Nearly every function makes, copies or destroys errors, so these are not inline.
     Error() = default;
     Error(Code c) : code(c) {}
-    Error(Code c, std::string_view d) : code(c), detail(d.substr(0, kMaxDetail)) {}
-    static Error exists(InodeId what) {
-        Error e(Code::Exists);
-        e.inode = what;
-        return e;
-    }
-    static Error notLeader(ServerId who) {
-        Error e(Code::NotLeader);
-        e.leader = who;
-        return e;
-    }
+    [[gnu::cold]] Error(Code c, std::string_view d);
+    Error(const Error&);
+    Error(Error&&) noexcept;
+    Error& operator=(const Error&);
+    Error& operator=(Error&&) noexcept;
+    ~Error();
+    static Error exists(InodeId what);
+    static Error notLeader(ServerId who);
 
     // "no such file or directory: the detail"
     std::string message() const;

@@ -6,8 +6,8 @@
 //   TRY_OK(check(id));  CO_TRY_OK(co_await store(id));    where only success matters
 #pragma once
 
+#include <new>
 #include <utility>
-#include <variant>
 #include "core/base/check.h"
 #include "core/base/errors.h"
 
@@ -17,28 +17,58 @@ struct Ok {
     friend bool operator==(Ok, Ok) = default;
 };
 
+// An Error whose code is not Ok (checked).
+struct Failure {
+    [[gnu::cold]] explicit Failure(const Error& e);
+    [[gnu::cold]] explicit Failure(Error&& e);
+    [[gnu::cold]] explicit Failure(Code c);
+    Error error;
+};
+
+// It is a plain union, because there are hundreds of kinds of Result, and each std::variant is slow to compile.
 template <class T = Ok>
 class [[nodiscard]] Result {
 public:
     using value_type = T;
-    Result(T value) : v_(std::in_place_index<0>, std::move(value)) {}
-    Result(Error e) : v_(std::in_place_index<1>, std::move(e)) { CHECK(error().code != Code::Ok); }
-    Result(Code c) : Result(Error(c)) {}
+    Result(const T& value) : value_(value), hasValue_(true) {}
+    Result(T&& value) : value_(std::move(value)), hasValue_(true) {}
+    Result(const Error& e) : failure_(e), hasValue_(false) {}
+    Result(Error&& e) : failure_(std::move(e)), hasValue_(false) {}
+    Result(Code c) : failure_(c), hasValue_(false) {}
 
-    bool has_value() const { return v_.index() == 0; }
-    explicit operator bool() const { return has_value(); }
-    const Error& error() const {
-        CHECK(!has_value());
-        return *std::get_if<1>(&v_);
+    Result(const Result& other) : hasValue_(other.hasValue_) {
+        if (hasValue_) ::new (&value_) T(other.value_);
+        else ::new (&failure_) Failure(other.failure_);
     }
-    Code code() const { return has_value() ? Code::Ok : error().code; }
+    Result(Result&& other) noexcept : hasValue_(other.hasValue_) {
+        if (hasValue_) ::new (&value_) T(std::move(other.value_));
+        else ::new (&failure_) Failure(std::move(other.failure_));
+    }
+    Result& operator=(const Result& other) { return *this = Result(other); }
+    Result& operator=(Result&& other) noexcept {
+        if (this == &other) return *this;
+        this->~Result();
+        return *::new (this) Result(std::move(other));
+    }
+    ~Result() {
+        if (hasValue_) value_.~T();
+        else failure_.~Failure();
+    }
+
+    bool has_value() const { return hasValue_; }
+    explicit operator bool() const { return hasValue_; }
+    const Error& error() const {
+        CHECK(!hasValue_);
+        return failure_.error;
+    }
+    Code code() const { return hasValue_ ? Code::Ok : failure_.error.code; }
     T& value() {
-        CHECK(has_value());
-        return *std::get_if<0>(&v_);
+        CHECK(hasValue_);
+        return value_;
     }
     const T& value() const {
-        CHECK(has_value());
-        return *std::get_if<0>(&v_);
+        CHECK(hasValue_);
+        return value_;
     }
     T& operator*() & { return value(); }
     const T& operator*() const& { return value(); }
@@ -47,7 +77,11 @@ public:
     const T* operator->() const { return &value(); }
 
 private:
-    std::variant<T, Error> v_;
+    union {
+        T value_;
+        Failure failure_;
+    };
+    bool hasValue_;
 };
 
 } // namespace skua

@@ -7,13 +7,6 @@
 
 namespace skua {
 
-inline Result<> checkName(std::string_view name) {
-    if (name.size() > kMaxName) return Error(Code::NameTooLong, "a name has at most 255 bytes");
-    if (name.empty()) return Error(Code::Invalid, "a name is empty");
-    if (name == "." || name == "..") return Error(Code::Invalid, "a name is . or ..");
-    for (char c : name)
-        if (c == '/' || c == '\0') return Error(Code::Invalid, "a name has a / or a NUL in it");
-    return Ok{};
-}
+Result<> checkName(std::string_view name);
 
 } // namespace skua

@@ -7,6 +7,14 @@
 
 namespace skua::net {
 
+// A request's bytes as its service's variant has them. Encoding the variant itself would compile the codec of every request.
+template <class R>
+std::string encodeRequest(const R& request) {
+    std::string out(1, static_cast<char>(R::kTag));
+    wire::encode(request, out);
+    return out;
+}
+
 struct GroupRequest {
     GroupId group;
     ClientId client;   // 0 between servers

@@ -56,14 +56,6 @@ struct CallerLimits {
     bool until_answered = false;
 };
 
-// A request's bytes as its service's variant has them, without making the variant.
-template <class R>
-std::string encodeRequest(const R& request) {
-    std::string out(1, static_cast<char>(R::kTag));
-    wire::encode(request, out);
-    return out;
-}
-
 class GroupCaller {
 public:
     GroupCaller(Clock& clock, Transport& transport, GroupDirectory& directory, ClientId client, Random random,
@@ -71,23 +63,15 @@ public:
     // Nothing is repeated any more, whatever the limits say: this process ends.
     void end() { ending_ = true; }
 
-    // Parameters are taken by value: the coroutine outlives the statement that made them.
+    // The request is encoded at once, so it need not outlive the call.
     template <class R>
-    Task<Result<typename R::Reply>> mutate(GroupId group, R request) {
-        const std::string body = encodeRequest(request);
-        CO_TRY(std::string bytes, co_await run(group, body, client_.value != 0, false, wire::levelOf(request)));
-        typename R::Reply reply{};
-        if (!wire::decode(bytes, reply)) co_return Error(Code::Corrupt, "a reply that does not decode");
-        co_return reply;
+    Task<Result<typename R::Reply>> mutate(GroupId group, const R& request) {
+        return decoded<typename R::Reply>(run(group, encodeRequest(request), client_.value != 0, false, wire::levelOf(request)));
     }
     // `waits`: the answer may rightly take until attempt_ns (a long-poll).
     template <class R>
-    Task<Result<typename R::Reply>> query(GroupId group, R request, bool waits = false) {
-        const std::string body = encodeRequest(request);
-        CO_TRY(std::string bytes, co_await run(group, body, false, waits, wire::levelOf(request)));
-        typename R::Reply reply{};
-        if (!wire::decode(bytes, reply)) co_return Error(Code::Corrupt, "a reply that does not decode");
-        co_return reply;
+    Task<Result<typename R::Reply>> query(GroupId group, const R& request, bool waits = false) {
+        return decoded<typename R::Reply>(run(group, encodeRequest(request), false, waits, wire::levelOf(request)));
     }
     // The untyped form: the request's bytes (tag first), the reply's bytes.
     // `level`: what the request needs (core/wire/level.h).
@@ -108,6 +92,14 @@ public:
     u64 repeats() const { return repeats_; } // attempts after the first, for metrics
 
 private:
+    template <class Reply>
+    static Task<Result<Reply>> decoded(Task<Result<std::string>> answer) {
+        CO_TRY(const std::string bytes, co_await std::move(answer));
+        Reply reply{};
+        if (!wire::decode(bytes, reply)) co_return Error(Code::Corrupt, "a reply that does not decode");
+        co_return reply;
+    }
+
     struct Heard { // of a group's age
         Age age;
         Monotonic at;

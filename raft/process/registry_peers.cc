@@ -8,7 +8,7 @@ namespace skua::raft {
 Task<Result<RegistryPeers::Found>> RegistryPeers::whoIs(net::Address address) {
     net::Message message;
     message.kind = net::Kind::kHost;
-    message.body = wire::encode(HostRequest{HostStatus{}});
+    message.body = net::encodeRequest(HostStatus{});
     CO_TRY(const net::Message answer, co_await pool_.call(address, std::move(message), kSecond));
     HostStatus::Reply reply;
     if (!wire::decode(answer.body, reply)) co_return Error(Code::Corrupt, "a host's status does not decode");
@@ -45,7 +45,7 @@ Task<> RegistryPeers::form(registry::RegistryConfig config, u32 founders, u64 se
         bool told = all && ring_.now().value >= since.value + place * registry::kFormatPrecedence;
         std::map<std::string, u64> stores;
         for (const Found& f : found) stores[f.name] = f.self.store;
-        const std::string format = wire::encode(HostRequest{registry::formatOfRegistry(config, stores)});
+        const std::string format = net::encodeRequest(registry::formatOfRegistry(config, stores));
         // Servers that already belong to a registry are told first: they refuse, before an empty server begins another one.
         std::partition(found.begin(), found.end(), [](const Found& f) { return f.self.server.value != 0; });
         for (std::size_t i = 0; i < found.size() && told; i++) {

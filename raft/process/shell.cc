@@ -290,7 +290,7 @@ private:
         log::warn("registry rebuilt from a map servers={} disks={} groups={}", known.map.servers.size(), known.map.disks.size(),
                   known.map.groups.size());
         const Format format = rebuiltRegistry(std::move(known), options_.name, dir_.logId(), ring_.wall());
-        server_->hostRequest(now(), 0, wire::encode(HostRequest{format}), effects_);
+        server_->hostRequest(now(), 0, net::encodeRequest(format), effects_);
         ring_.prepareSoon(*this);
         return true;
     }

@@ -20,7 +20,7 @@ void RootScheme::report(const store::Reader& rows, const Disks& disks, Age now, 
     request.policy.span = root->directory->resolved.span;
     if (request.policy == disks.policy()) return;
     token_ = ++last_token;
-    leader.call(kRegistryGroup, wire::encode(registry::Request(std::move(request))), token_);
+    leader.call(kRegistryGroup, net::encodeRequest(request), token_);
 }
 
 // After a refusal the map still differs, and the next look repeats the request.

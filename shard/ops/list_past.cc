@@ -7,7 +7,7 @@
 namespace skua::shard {
 
 namespace {
-constexpr u32 kMost = 4096;
+constexpr u32 kMostListed = 4096;
 }
 
 template <>
@@ -20,7 +20,7 @@ Result<ListPast::Reply> read<ListPast>(const Reading& r, const ListPast& op) {
         TRY_OK(checkName(op.after_name));
         after = entries::pastKeyOf(op.dir, op.after_name, op.after_until);
     }
-    const u32 limit = std::min(op.limit, kMost);
+    const u32 limit = std::min(op.limit, kMostListed);
     ListPast::Reply reply;
     reply.end = true;
     PastEntries::scan(

@@ -5,12 +5,12 @@
 namespace skua::shard {
 
 namespace {
-constexpr u32 kMost = 1024;
+constexpr u32 kMostPurged = 1024;
 }
 
 template <>
 Result<Done> apply<Purge>(Context& ctx, const Purge& op) {
-    expiry::purge(ctx, std::min(op.limit, kMost));
+    expiry::purge(ctx, std::min(op.limit, kMostPurged));
     return Done{};
 }
 

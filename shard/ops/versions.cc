@@ -6,7 +6,7 @@
 namespace skua::shard {
 
 namespace {
-constexpr std::size_t kMost = 1024;
+constexpr std::size_t kMostVersions = 1024;
 }
 
 // Of a removed directory too: its past can still be looked at.
@@ -19,7 +19,7 @@ Result<Versions::Reply> read<Versions>(const Reading& r, const Versions& op) {
     const PastNamePrefix name{op.dir, hashOfName(op.name), op.name};
     PastEntries::scan(r.rows, name, [&](const PastEntryKey& key, const PastEntryRow& row) {
         reply.entries.push_back(entries::show(r.config, r.rows, key, row));
-        return reply.entries.size() < kMost;
+        return reply.entries.size() < kMostVersions;
     });
     return reply;
 }

@@ -117,7 +117,7 @@ void QuotaReports::report(const store::Reader& rows, ShardId here, Age now, raft
         remote.under_way = true;
         remote.next_report = {now.value + kReportEvery};
         calls_[++last_token] = root;
-        leader.call(groupOf(root.shard()), wire::encode(Request(ReportQuota{root, here, row.used, row.version})), last_token);
+        leader.call(groupOf(root.shard()), net::encodeRequest(ReportQuota{root, here, row.used, row.version}), last_token);
     }
 }
 

@@ -60,7 +60,7 @@ void VolumeRanks::report(const store::Reader& rows, ShardId here, bool took, Age
     own_ = pastsIn(rows);
     if (rows.failed()) return;
     token_ = ++last_token;
-    leader.call(groupOf(kRoot.shard()), wire::encode(Request(RankVolumes{here, own_, took})), token_);
+    leader.call(groupOf(kRoot.shard()), net::encodeRequest(RankVolumes{here, own_, took}), token_);
 }
 
 void VolumeRanks::heard(u64 token, const Result<std::string>& reply, Age now) {

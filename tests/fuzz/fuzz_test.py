@@ -14,7 +14,8 @@ def fuzz(target):
         kept = os.path.join(ROOT, "tests/fuzz/corpus", os.path.basename(target))
         corpora = [os.path.join(scratch, "new")] + ([kept] if os.path.isdir(kept) else [])
         os.mkdir(corpora[0])
-        amount = ["-max_total_time=600"] if LONG else ["-seed=1", f"-runs={INPUTS.get(os.path.basename(target), 60_000)}"]
+        # In a short run, weighing the inputs by their entropy would take longer than trying them.
+        amount = ["-max_total_time=600"] if LONG else ["-seed=1", "-entropic=0", f"-runs={INPUTS.get(os.path.basename(target), 60_000)}"]
         done = subprocess.run([target, *amount, f"-timeout={limit(10):.0f}", "-rss_limit_mb=1024", "-max_len=8192", "-print_final_stats=1",
                                f"-artifact_prefix={scratch}/", *corpora], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace",
                               timeout=limit(720))

@@ -54,7 +54,7 @@ public:
         const raft::Format format = registry::formatOfRegistry({{1}, 0, map_.replicas, false, map_.policy, {}}, stores);
         for (u32 i = 0; i < Size::kRegistries; i++) {
             start(members_[i], i + 1, folder);
-            members_[i].server->hostRequest(now(), 0, wire::encode(raft::HostRequest{format}), members_[i].out);
+            members_[i].server->hostRequest(now(), 0, net::encodeRequest(format), members_[i].out);
         }
         runFor(3 * kSecond);
         for (Member& member : members_) fill(member);

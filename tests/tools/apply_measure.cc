@@ -58,7 +58,7 @@ struct World {
         shard::ShardConfig config;
         config.shards = 1;
         format.config.value = wire::encode(config);
-        for (auto& h : hosts) h->server->hostRequest(now(), 0, wire::encode(HostRequest{format}), h->out);
+        for (auto& h : hosts) h->server->hostRequest(now(), 0, net::encodeRequest(format), h->out);
         while (!leader) {
             clock += kTickNs;
             for (auto& h : hosts) h->server->tick(now(), h->out);
@@ -99,7 +99,7 @@ struct World {
         r.request = RequestId{++requests};
         r.lowest = RequestId{requests > kInFlight ? requests - kInFlight : 1};
         r.base = age;
-        r.body.value = wire::encode(shard::Request(request));
+        r.body.value = net::encodeRequest(request);
         leader->server->arrive(requests, {1, server, kLevel, server ? nullptr : limits}, wire::encode(r), leader->out);
     }
     void raiseLevel() {

@@ -39,7 +39,7 @@ public:
             std::visit([&](auto& op) { reply.body.value = registryAnswers(op, reply.error); }, r);
         } else {
             shard::Request r;
-            CHECK(wire::decode(request.body.value, r));
+            CHECK(shard::decodeRequest(request.body.value, r));
             if (const auto* ask = std::get_if<shard::ServiceContents>(&r); ask && contents_ns.contains(ask->service))
                 co_await sleepFor(clock_, contents_ns[ask->service]);
             std::visit([&](auto& op) { reply.body.value = shardAnswers(op, reply.error); }, r);

@@ -75,7 +75,7 @@ u64 skippedWhileFreeing(u32 spans) {
         EXPECT_TRUE(rows.write(first.writes()) && rows.flush());
         rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableCount);
         rocksdb::get_perf_context()->Reset();
-        const std::string purge = wire::encode(shard::Request(shard::Purge{256}));
+        const std::string purge = net::encodeRequest(shard::Purge{256});
         while (shard::expiry::earliest(rows).due(now)) {
             store::Transaction step(rows);
             raft::Outcome outcome;

@@ -90,8 +90,7 @@ TEST(Rights, AKeyWithLimitsCannotChooseItsClientId) {
         while (const u64 write = std::exchange(out.write, 0)) server.durable(now, write, out), server.flush(now, out);
     };
     server.begin(now, out);
-    server.hostRequest(now, 1, wire::encode(raft::HostRequest{raft::Format{kKeys.cluster(), kCoordinatorGroup, {}, {}, {}}}),
-                       out);
+    server.hostRequest(now, 1, net::encodeRequest(raft::Format{kKeys.cluster(), kCoordinatorGroup, {}, {}, {}}), out);
     turn();
     u64 token = 1;
     for (const char* key : {"lab-1", "lab-2"})
@@ -121,7 +120,7 @@ TEST(Rights, AClientIsRefusedBeforeAnythingIsLogged) {
     format.cluster = kKeys.cluster();
     format.group = kRegistryGroup;
     format.config.value = wire::encode(config);
-    server.hostRequest(now, 1, wire::encode(raft::HostRequest{format}), out);
+    server.hostRequest(now, 1, net::encodeRequest(format), out);
     server.flush(now, out);
     out = {};
     registry::SetDisk remove;

@@ -165,7 +165,7 @@ protected:
         Format format;
         format.cluster = ClusterId{1};
         format.group = group;
-        server->hostRequest(now(), ++tokens, wire::encode(HostRequest{format}), out);
+        server->hostRequest(now(), ++tokens, net::encodeRequest(format), out);
         turns(4);
         queries = 0;
     }

@@ -68,7 +68,7 @@ def compile_all(work, sources, out):
 
 def main():
     scratch = tempfile.mkdtemp(prefix="group_mutations.")
-    libs = os.path.join(ROOT, "build/release/libcore.a")
+    libs = os.path.join(ROOT, "build/release/tests/libproduct.so")
     tests = [os.path.join(ROOT, "tests/unit/raft", t + ".cc") for t in TESTS] + [os.path.join(ROOT, "tests/unit/support", w) for w in WORLD]
     units = [GROUP, VOTE, LEAD, LOG, "raft/consensus/backlog.cc", "raft/log/backlog_files.cc"]
     plain = os.path.join(scratch, "plain")
@@ -100,7 +100,7 @@ def main():
         noticed = []
         for t in TESTS:
             objects = [os.path.join(work, "o", os.path.basename(u) + ".o") for u in units + [t + ".cc"]] + ([os.path.join(work, "o", w + ".o") for w in WORLD] if "world" in t else [])
-            r = sh(["clang++-19", "-fuse-ld=lld-19", "-o", os.path.join(work, t)] + objects + [libs, "-lgtest", "-lgtest_main", "-lspdlog", "-lfmt", "-lcrypto", "-lxxhash"])
+            r = sh(["clang++-19", "-fuse-ld=lld-19", "-o", os.path.join(work, t)] + objects + [libs, "-Wl,-rpath," + os.path.dirname(libs), "-lgtest", "-lgtest_main", "-lspdlog", "-lfmt", "-lcrypto", "-lxxhash"])
             if r.returncode:
                 sys.exit(r.stderr[:3000])
             try:

@@ -49,7 +49,7 @@ TEST_F(Clocks, AMemberWithAWrongClockDoesNotLeadAndGivesNoWrongTime) {
         EXPECT_NE(l, wrong);
         EXPECT_LT(std::abs(offOf("b")), kSoon);
         const MoveLeader move{group, {ServerId{wrong}, storeOf(wrong)}};
-        hosts[l].server->hostRequest(now(l), ++tokens, wire::encode(HostRequest{move}), hosts[l].out);
+        hosts[l].server->hostRequest(now(l), ++tokens, net::encodeRequest(move), hosts[l].out);
         settle();
         EXPECT_EQ(hosts[l].hosts.at(tokens).code(), Code::Busy);
         crash(l); // it may be chosen now, but does not stay

@@ -43,8 +43,7 @@ protected:
     }
     void moveLeader(GroupId of, u32 to) {
         Host& from = hosts[leader(of)];
-        from.server->hostRequest(now(), ++tokens, wire::encode(HostRequest{MoveLeader{of, {ServerId{to}, storeOf(to)}}}),
-                                 from.out);
+        from.server->hostRequest(now(), ++tokens, net::encodeRequest(MoveLeader{of, {ServerId{to}, storeOf(to)}}), from.out);
         run(kSecond);
     }
     void finishFetches() {
@@ -170,7 +169,7 @@ protected:
         Host& h = hosts[leader(group)];
         ChangeGroup step{group, h.server->group(group)->members(), h.server->group(group)->members()};
         edit(step.becomes);
-        h.server->hostRequest(now(), ++tokens, wire::encode(HostRequest{step}), h.out);
+        h.server->hostRequest(now(), ++tokens, net::encodeRequest(step), h.out);
         run(3 * kSecond);
     }
     registry::ClusterMap map(u8 replicas) {

@@ -57,7 +57,7 @@ TEST_F(Hosts, ARegistrationHappensOnceWhetherTheOldLeaderHearsOfItOrTheNewOneOrB
         registry::Register r;
         r.name = "blocks-0";
         r.role = registry::ServerRole::kBlocks;
-        const u64 token = ask(host, wire::encode(registry::Request{r}), request, kRegistryGroup);
+        const u64 token = ask(host, net::encodeRequest(r), request, kRegistryGroup);
         settle();
         return token;
     };
@@ -129,7 +129,7 @@ TEST_F(Hosts, WithoutItsMajorityAGroupGoesOnWithOneCopyByAHumansWordOnly) {
     settle();
     ASSERT_EQ(answer(l, t), "2");
     const u32 kept = l % 3 + 1, other = kept % 3 + 1;
-    const std::string word = wire::encode(HostRequest{RecoverGroup{group}});
+    const std::string word = net::encodeRequest(RecoverGroup{group});
     hosts[kept].server->hostRequest(now(kept), ++tokens, word, hosts[kept].out);
     settle();
     EXPECT_EQ(hosts[kept].hosts.at(tokens).error().code, Code::Busy); // a leader is there
@@ -175,7 +175,7 @@ TEST_F(Hosts, NobodyHandsOverToWhoDoesNotAnswer) {
     crash(gone);
     run(2 * kSecond);
     const MoveLeader move{group, {ServerId{gone}, storeOf(gone)}};
-    hosts[l].server->hostRequest(now(), ++tokens, wire::encode(HostRequest{move}), hosts[l].out);
+    hosts[l].server->hostRequest(now(), ++tokens, net::encodeRequest(move), hosts[l].out);
     settle();
     EXPECT_EQ(hosts[l].hosts.at(tokens).code(), Code::Busy);
     const u64 t = ask(l, "a", 1, group, false); // no pause
@@ -187,8 +187,8 @@ TEST_F(Hosts, NobodyHandsOverAgainAtOnceToWhoDidNotTakeIt) {
     run(3 * kSecond);
     const u32 l = leader(group), deaf = l % 3 + 1;
     const auto move = [&] {
-        hosts[l].server->hostRequest(now(), ++tokens,
-                                     wire::encode(HostRequest{MoveLeader{group, {ServerId{deaf}, storeOf(deaf)}}}), hosts[l].out);
+        hosts[l].server->hostRequest(now(), ++tokens, net::encodeRequest(MoveLeader{group, {ServerId{deaf}, storeOf(deaf)}}),
+                                     hosts[l].out);
         settle();
         return hosts[l].hosts.at(tokens).code();
     };
@@ -230,7 +230,7 @@ TEST_F(Hosts, WhoHasLittleRoomHandsOverAndIsLedUntilThereIsRoom) {
     const u64 t = ask(next, "a", 1, group, false);
     settle();
     EXPECT_EQ(answer(next, t), "2");
-    hosts[next].server->hostRequest(now(), ++tokens, wire::encode(HostRequest{MoveLeader{group, {ServerId{l}, storeOf(l)}}}),
+    hosts[next].server->hostRequest(now(), ++tokens, net::encodeRequest(MoveLeader{group, {ServerId{l}, storeOf(l)}}),
                                     hosts[next].out);
     settle();
     EXPECT_EQ(hosts[next].hosts.at(tokens).code(), Code::NoSpace);
@@ -490,7 +490,7 @@ TEST_F(Hosts, AVoterThatHasNotHeardThatItIsOneVotesWhereNobodyCanLeadWithoutIt) 
         Members becomes = was;
         how(becomes);
         const ChangeGroup request{group, was, becomes};
-        hosts[l].server->hostRequest(now(), ++tokens, wire::encode(HostRequest{request}), hosts[l].out);
+        hosts[l].server->hostRequest(now(), ++tokens, net::encodeRequest(request), hosts[l].out);
     };
     const Member fresh{ServerId{lost}, storeOf(lost)};
     change([&](Members& m) { m.learners = {fresh}; });
@@ -524,7 +524,7 @@ TEST_F(Hosts, ALearnerThatRestartsBeforeItHasRowsIsStillFed) {
     start(lost);
     Members was = hosts[l].server->group(group)->members(), becomes = was;
     becomes.learners = {{ServerId{lost}, storeOf(lost)}};
-    hosts[l].server->hostRequest(now(), ++tokens, wire::encode(HostRequest{ChangeGroup{group, was, becomes}}), hosts[l].out);
+    hosts[l].server->hostRequest(now(), ++tokens, net::encodeRequest(ChangeGroup{group, was, becomes}), hosts[l].out);
     for (u32 o = 1; o <= 3; o++) cut.insert({lost, o}); // nobody hears what it has
     for (int i = 0; i < 200 && hosts[lost].log.empty(); i++) run(kTickNs);
     ASSERT_FALSE(hosts[lost].log.empty());

@@ -56,8 +56,7 @@ protected:
         run(3 * kSecond);
         for (u16 n = 0; n < kGroups; n++) {
             Host& from = hosts[leader(of(n))];
-            from.server->hostRequest(now(), ++tokens, wire::encode(HostRequest{MoveLeader{of(n), {ServerId{1}, storeOf(1)}}}),
-                                     from.out);
+            from.server->hostRequest(now(), ++tokens, net::encodeRequest(MoveLeader{of(n), {ServerId{1}, storeOf(1)}}), from.out);
         }
         run(kSecond);
         askAll("a", 1);

@@ -81,7 +81,7 @@ protected:
         EXPECT_EQ(server->leastLevel(), levelFor(Feature::kRaisedNumbers));
     }
     Moment now() { return {Monotonic{clock}, Wall{1'700'000'000 * kSecond + clock}}; }
-    void host(const Format& format) { server->hostRequest(now(), ++tokens, wire::encode(HostRequest{format}), out); }
+    void host(const Format& format) { server->hostRequest(now(), ++tokens, net::encodeRequest(format), out); }
     u64 ask(ClientId client, u64 request, const std::string& body, u64 lowest = 0, std::optional<Age> base = {}) {
         net::GroupRequest r;
         r.group = kGroup;

@@ -23,9 +23,7 @@ TEST_F(Hosts, TwoEmptyServersAreGivenTheRowsOfAllGroupsWithinSeconds) {
         empties.insert(i);
     }
     run(3 * kSecond);
-    all([&](GroupId g) {
-        hosts[1].server->hostRequest(now(1), ++tokens, wire::encode(HostRequest{RecoverGroup{g}}), hosts[1].out);
-    });
+    all([&](GroupId g) { hosts[1].server->hostRequest(now(1), ++tokens, net::encodeRequest(RecoverGroup{g}), hosts[1].out); });
     run(kSecond);
     all([&](GroupId g) { ask(1, std::string(2000, 'b'), 0, g); });
     run(kSecond);
@@ -34,7 +32,7 @@ TEST_F(Hosts, TwoEmptyServersAreGivenTheRowsOfAllGroupsWithinSeconds) {
     all([&](GroupId g) { // at once
         const Members was = hosts[1].server->group(g)->members();
         const Members becomes{was.voters, {{ServerId{2}, storeOf(2)}, {ServerId{3}, storeOf(3)}}};
-        hosts[1].server->hostRequest(now(1), ++tokens, wire::encode(HostRequest{ChangeGroup{g, was, becomes}}), hosts[1].out);
+        hosts[1].server->hostRequest(now(1), ++tokens, net::encodeRequest(ChangeGroup{g, was, becomes}), hosts[1].out);
     });
     run(10 * kSecond);
     const auto wanted = hosts[1].server->appliedIndexes();

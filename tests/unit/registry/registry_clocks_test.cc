@@ -36,7 +36,7 @@ struct RegistryClocks : testing::Test {
             r.role = ServerRole::kShard;
             store::Transaction rows(kv);
             raft::Outcome out;
-            machine.apply(rows, now, {{}, {}, true, false, body = wire::encode(Request{r})}, out);
+            machine.apply(rows, now, {{}, {}, true, false, body = net::encodeRequest(r)}, out);
             EXPECT_TRUE(kv.write(rows.writes()));
             EXPECT_TRUE(wire::decode(out.answer->body, servers.emplace_back()));
         }
@@ -49,7 +49,7 @@ struct RegistryClocks : testing::Test {
             h.incarnation = servers[i].incarnation;
             if (i == 0) h.leads = leads;
             h.wall = Wall{now.wall.value + static_cast<u64>(ahead[i])};
-            EXPECT_EQ(machine.tell(kv, now, {{}, {}, true, false, body = wire::encode(Request{h})}, leader).error.code, Code::Ok);
+            EXPECT_EQ(machine.tell(kv, now, {{}, {}, true, false, body = net::encodeRequest(h)}, leader).error.code, Code::Ok);
         }
         now.age.value += kSecond;
         now.wall.value += kSecond;

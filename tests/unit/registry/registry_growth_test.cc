@@ -164,7 +164,7 @@ TEST_F(Growing, AnAddedShardIsUsedOnlyWhenItWorksAndEveryShardKnowsIt) {
     EXPECT_EQ(calledLately(), (std::set{one}));
     groups[one].shards = 3;
     EXPECT_EQ(calledLately(), (std::set{kCoordinatorGroup}));
-    EXPECT_EQ(called.at(0).body, wire::encode(cdc::Request{cdc::SetShards{3, {}}}));
+    EXPECT_EQ(called.at(0).body, net::encodeRequest(cdc::SetShards{3, {}}));
     groups[kCoordinatorGroup].shards = 3;
     EXPECT_TRUE(calledLately().empty());
     EXPECT_EQ(ask(GetShards{})->used, 3);
@@ -173,7 +173,7 @@ TEST_F(Growing, AnAddedShardIsUsedOnlyWhenItWorksAndEveryShardKnowsIt) {
 TEST_F(Growing, TheCoordinatorIsToldWhichShardsAreCrowded) {
     groups[one].inodes = 1'000'000;
     ASSERT_EQ(calledLately(), (std::set{kCoordinatorGroup}));
-    EXPECT_EQ(called.at(0).body, wire::encode(cdc::Request{cdc::SetShards{2, {{1}}}}));
+    EXPECT_EQ(called.at(0).body, net::encodeRequest(cdc::SetShards{2, {{1}}}));
     groups[kCoordinatorGroup].crowded = {{1}};
     EXPECT_TRUE(calledLately().empty());
 }

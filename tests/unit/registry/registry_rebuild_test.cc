@@ -39,7 +39,7 @@ struct RebuiltRegistry : testing::Test {
     Result<typename R::Reply> ask(const R& request) {
         store::Transaction t(kv);
         raft::Outcome out;
-        machine.apply(t, now, {{}, {}, true, false, wire::encode(Request{request})}, out);
+        machine.apply(t, now, {{}, {}, true, false, net::encodeRequest(request)}, out);
         if (out.answer->error.code != Code::Ok) return out.answer->error;
         EXPECT_TRUE(kv.write(t.writes()));
         typename R::Reply reply{};
@@ -85,7 +85,7 @@ TEST_F(RebuiltRegistry, AServerThatComesWithAnothersNumberRegistersAgainAndDoesN
     Heartbeat beat;
     beat.server = ServerId{3};
     beat.incarnation = Incarnation{1};
-    const std::string body = wire::encode(Request{beat});
+    const std::string body = net::encodeRequest(beat);
     struct Nobody final : raft::Leader {
         void propose(std::string) override {}
         void call(GroupId, std::string, u64) override {}

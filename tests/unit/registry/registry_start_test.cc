@@ -31,7 +31,7 @@ struct RegistryStart : testing::Test {
             Register r;
             r.name = name;
             r.role = ServerRole::kShard;
-            apply(wire::encode(Request{r}));
+            apply(net::encodeRequest(r));
         }
     }
     void apply(const std::string& body) {

@@ -67,7 +67,7 @@ TEST(ShardWithWrongClocks, WhatWasRemovedBySuchAClockStaysBehindWhatIsRemovedLat
     World w;
     World::Ids ids = w.reserve();
     const Wall right = w.now.wall;
-    const auto fits = [&](const auto& op) { return w.shard->fits(w.kv, Wall{right.value + kMinute}, wire::encode(Request(op))); };
+    const auto fits = [&](const auto& op) { return w.shard->fits(w.kv, Wall{right.value + kMinute}, net::encodeRequest(op)); };
     const Attributes kept = w.file(ids, "kept", {1000});
     w.file(ids, "removed", {});
     w.now.wall.value += kDay;

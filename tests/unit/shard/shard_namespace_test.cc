@@ -31,7 +31,7 @@ TEST(Format, MakesTheRoot) {
 TEST(Format, AnUnformattedShardSaysSo) {
     store::KvMemory kv;
     Shard machine{net::Keys(ClusterId{1}, MacKey{})};
-    const std::string body = wire::encode(Request(GetAttr{{kRoot}}));
+    const std::string body = net::encodeRequest(GetAttr{{kRoot}});
     auto answer = machine.query(kv, {}, {{}, {}, false, false, body}, true);
     ASSERT_TRUE(answer);
     EXPECT_EQ(answer->error.code, Code::Unavailable);

@@ -108,7 +108,7 @@ Task<Result<net::Message>> FakeTransport::group(net::LimitsPtr limits, std::stri
         bool heard = true;
         if (kindOf(ask.group) == GroupKind::kShard) {
             shard::Request decoded;
-            CHECK(wire::decode(ask.body.value, decoded));
+            CHECK(shard::decodeRequest(ask.body.value, decoded));
             const std::string name = std::visit([](auto& r) { return std::string(r.kName); }, decoded);
             asked[name]++;
             heard = name != unanswered;

@@ -103,7 +103,7 @@ protected:
         f.group = group;
         f.made = Wall{5};
         for (auto& [i, _] : hosts) f.members.push_back({ServerId{i}, 1000 + i});
-        for (auto& [i, h] : hosts) h.server->hostRequest(now(i), ++tokens, wire::encode(HostRequest{f}), h.out);
+        for (auto& [i, h] : hosts) h.server->hostRequest(now(i), ++tokens, net::encodeRequest(f), h.out);
     }
     // Everything that can happen in this moment.
     void settle() {
