@@ -184,6 +184,7 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
             PROBE("a transaction waits for another's name");
             waiting_++;
         }
+        if (leading_) logged_[id] = now.age;
         touch(id);
         return; // no answer yet: pending
     }
@@ -230,6 +231,7 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
     auto original = requestOf(*row);
     const auto names = original ? namesOf(*original) : std::vector<EntryName>{};
     Txns::erase(t, {id});
+    logged_.erase(id);
     for (const auto& name : names) Names::erase(t, {name.dir, name.name, id});
     if (row->wants_move) {
         const bool held = moveHolder(t) == id;
@@ -277,9 +279,14 @@ std::optional<raft::Answer> Coordinator::query(const store::Reader& r, raft::Tim
     return raft::Answer{{}, wire::encode(reply)};
 }
 
-void Coordinator::started(const store::Reader&, raft::Time, raft::Leader&) { stopped(); }
+void Coordinator::started(const store::Reader&, raft::Time, raft::Leader&) {
+    stopped();
+    leading_ = true;
+}
 
 void Coordinator::stopped() {
+    leading_ = false;
+    logged_.clear();
     flights_.clear();
     calls_.clear();
     snapshots_ = {};
@@ -291,6 +298,11 @@ u64 Coordinator::track(TxnId id, u32 step) {
     return lastToken_;
 }
 
+bool Coordinator::isLate(TxnId id, Age now) const {
+    const auto logged = logged_.find(id);
+    return logged == logged_.end() || now.value > logged->second.value + kLockWithin;
+}
+
 void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::Leader& leader) {
     auto row = Txns::get(r, {id});
     if (!row) {
@@ -298,7 +310,8 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
         return;
     }
     if (!row->started) return;
-    if (auto f = flights_.find(id); f != flights_.end() && f->second.step == row->step) return; // under way
+    if (auto f = flights_.find(id); f != flights_.end())
+        if (row->step == f->second.step || (f->second.turns_back && row->step == f->second.step + 1)) return; // under way
     if (now.age < row->not_before || snapshots_.holdsBack(id, *row)) {
         touch(id); // look again at the next tick
         return;
@@ -319,7 +332,7 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
             done.txn = id;
             done.step = row->step;
             done.loop = true;
-            leader.propose(wire::encode(Request{done}));
+            leader.propose(net::encodeRequest(done));
             return;
         }
         if (!hasShard(r, ask.dir.shard())) {
@@ -327,19 +340,19 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
             done.txn = id;
             done.step = row->step;
             done.error = Error(Code::NotFound, "an id names a shard that is not there");
-            leader.propose(wire::encode(Request{done}));
+            leader.propose(net::encodeRequest(done));
             return;
         }
-        leader.call(groupOf(ask.dir.shard()), wire::encode(shard::Request{ask}), track(id, row->step));
+        leader.call(groupOf(ask.dir.shard()), net::encodeRequest(ask), track(id, row->step));
         return;
     }
-    flights_[id] = Flight{row->step, {}, {}, 0, false};
+    flights_[id] = Flight{row->step, {}, {}, 0, false, std::holds_alternative<shard::LockEntry>(next.send.action)};
     if (!hasShard(r, next.send.to)) { // nobody would ever answer: an id of the request is made up
         StepDone done;
         done.txn = id;
         done.step = row->step;
         done.error = Error(Code::NotFound, "an id names a shard that is not there");
-        leader.propose(wire::encode(Request{done}));
+        leader.propose(net::encodeRequest(done));
         return;
     }
     shard::Step step;
@@ -348,7 +361,7 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
     step.watermark = lowestUnfinished(r);
     step.action = next.send.action;
     step.confined_to = row->confined_to;
-    leader.call(groupOf(next.send.to), wire::encode(shard::Request{step}), track(id, row->step));
+    leader.call(groupOf(next.send.to), net::encodeRequest(step), track(id, row->step));
 }
 
 void Coordinator::lead(const store::Reader& r, raft::Time now, raft::Leader& leader) {
@@ -368,7 +381,8 @@ void Coordinator::lead(const store::Reader& r, raft::Time now, raft::Leader& lea
     for (TxnId id : now_due) drive(r, now, id, leader);
 }
 
-void Coordinator::heard(const store::Reader& r, raft::Time, u64 token, const Result<std::string>& reply, raft::Leader& leader) {
+void Coordinator::heard(const store::Reader& r, raft::Time now, u64 token, const Result<std::string>& reply,
+                        raft::Leader& leader) {
     snapshots_.heard(r, token, reply, leader);
     auto call = calls_.find(token);
     if (call == calls_.end()) return;
@@ -383,7 +397,17 @@ void Coordinator::heard(const store::Reader& r, raft::Time, u64 token, const Res
         if (reply && reply->size() > kMaxStepReply) done.reply.value = {}; // nothing of ours: does not decode
         else if (reply) done.reply.value = *reply;
         else done.error = reply.error();
-        leader.propose(wire::encode(Request{done}));
+        leader.propose(net::encodeRequest(done));
+        if (reply && flight->second.locking && isLate(id, now.age)) {
+            // This entry looks like a shard's refusal of the next step, so replicas of every release apply it alike.
+            PROBE("a transaction turns back, because it has locked a name late");
+            flight->second.turns_back = true;
+            StepDone refused;
+            refused.txn = id;
+            refused.step = step + 1;
+            refused.error = Error(Code::Locked, "the servers were too slow to lock it, so nothing was changed; try again");
+            leader.propose(net::encodeRequest(refused));
+        }
         return;
     }
     WalkDone done;
@@ -408,12 +432,12 @@ void Coordinator::heard(const store::Reader& r, raft::Time, u64 token, const Res
             else if (f.at != kRoot) {
                 shard::GetParent ask;
                 ask.dir = f.at;
-                leader.call(groupOf(ask.dir.shard()), wire::encode(shard::Request{ask}), track(id, step));
+                leader.call(groupOf(ask.dir.shard()), net::encodeRequest(ask), track(id, step));
                 return;
             }
         }
     }
-    leader.propose(wire::encode(Request{done}));
+    leader.propose(net::encodeRequest(done));
 }
 
 void Coordinator::summarize(const store::Reader& r, raft::GroupSummary& summary) const {

@@ -3,7 +3,10 @@
 // A transaction is a row from its Begin (the client's own request, logged) to its end; its answers come as
 // logged StepDone entries, and a step is sent only when the entry that decides it is applied. So a new
 // leader goes on from the rows alone: it sends each transaction's current step again, and the shard
-// answers what it answered before. Only a shard's answer decides, never time.
+// answers what it answered before. The coordinator never gives a step up: it waits for the shard's answer.
+//
+// A name that is locked late may hold a file that was written after the client gave up. So the transaction turns back, and is
+// answered Locked, which a client that still waits takes as a reason to ask again.
 //
 //   request ─apply─► Txn row ─(earlier ones of its entries ended)─► phase 0, 1, 2 … ─► answer, row gone
 //                                    an error before the point of no return: … 2, 1, 0 backwards ─► error
@@ -25,6 +28,9 @@ namespace skua::cdc {
 // One after the other of a transaction; the leader waits this long (age) before it asks again after an
 // unexpected answer past the point of no return.
 inline constexpr u64 kRetryNs = 100 * kMillisecond, kRetryMostNs = 10 * kSecond;
+// A lock is late after this time since the request was logged, or if an earlier leader has logged the request: a group's age
+// does not count the time without a leader.
+inline constexpr u64 kLockWithin = kMinute;
 inline constexpr u32 kMaxRunning = 10'000; // more are answered Busy before they are logged
 inline constexpr std::size_t kMaxStepReply = 64u << 10;
 inline constexpr u32 kMaxDepth = 4096; // of a walk: paths have at most 4,096 bytes
@@ -55,6 +61,8 @@ private:
         InodeId at, avoid; // of a walk
         u32 depth = 0;
         bool walking = false;
+        bool locking = false;    // the step locks a name
+        bool turns_back = false; // the next step is refused already, and must not be sent
     };
     struct Call {
         TxnId txn;
@@ -62,6 +70,7 @@ private:
     };
     void drive(const store::Reader& r, raft::Time now, TxnId id, raft::Leader& leader);
     u64 track(TxnId id, u32 step);
+    bool isLate(TxnId id, Age now) const;
     TxnId lowestUnfinished(const store::Reader& r);
     TxnId moveHolder(const store::Reader& r) const;
 
@@ -71,11 +80,13 @@ private:
     }
     std::set<TxnId> touched_; // to look at in the next lead(); all rows after a change of leader
     std::map<TxnId, Flight> flights_;
-    std::map<u64, Call> calls_; // by token
+    std::map<TxnId, Age> logged_; // when this leader applied the request
+    std::map<u64, Call> calls_;   // by token
     snapshots::Driver snapshots_;
     u64 lastToken_ = 0;
     TxnId lowest_;    // no row is below: scans begin here and not among the tombstones
     u32 waiting_ = 0; // rows that have not started; counted anew with all_
+    bool leading_ = false;
     bool all_ = true; // touched_ is not complete: look at every row
 };
 

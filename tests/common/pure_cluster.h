@@ -52,7 +52,10 @@ public:
 
     template <class R>
     Result<typename R::Reply> ask(GroupId group, ClientId client, const R& request, net::LimitsPtr limits = {}) {
-        raft::Answer answer = askBytes(group, client, net::encodeRequest(request), false, false, std::move(limits));
+        const auto once = [&] { return askBytes(group, client, net::encodeRequest(request), false, false, limits); };
+        raft::Answer answer = once();
+        // A coordinator that was restarted may turn the operation back. Real clients ask again, too.
+        while (restarts_ && answer.error.code == Code::Locked) answer = once();
         if (answer.error.code != Code::Ok) return answer.error;
         typename R::Reply reply{};
         CHECK(wire::decode(answer.body, reply));

@@ -194,10 +194,12 @@ bool Checker::onlyUncertain() const {
 }
 
 void Checker::forget() {
+    u64 ended_before = world_.daytime(); // The coordinator has ended all that it began before.
+    for (const auto& [_, began] : world_.transactions) ended_before = std::min(ended_before, began);
     std::set<u32> old, all;
     for (const auto& [id, known] : ops_) {
         all.insert(id);
-        if (known.given_up != 0 && world_.daytime() >= known.given_up + kNoLonger) old.insert(id);
+        if (known.given_up != 0 && ended_before >= known.given_up + kNoLonger) old.insert(id);
     }
     if (old.empty()) return;
     // Nor is it half done by now: a way in which it is cannot end (two that wait for each other's names).

@@ -2,8 +2,8 @@
 // every way things may stand (Config) and, at each answer, lets operations that are under way take effect in
 // every order that explains it (just-in-time linearization). No way left: the run has failed.
 //
-// An operation whose outcome nobody heard may still happen, until kNoLonger after it was given up; one that
-// was refused as Unavailable has certainly not happened.
+// An operation whose outcome nobody heard may still begin until kNoLonger after it was given up. If the coordinator
+// has it by then, it takes as long as its shards are away. One that was refused as Unavailable has certainly not happened.
 #pragma once
 
 #include <map>
@@ -37,7 +37,7 @@ public:
     u64 answers() const { return answers_; }
     u32 linksOf(InodeId inode) const; // after settle(): how many names it has
 
-    // Of daytime: at night a group may be without a leader for half an hour, and a transaction waits for it.
+    // Of daytime: at night a group may be without a leader for half an hour.
     static constexpr u64 kNoLonger = 20 * kMinute;
 
 private:

@@ -337,6 +337,16 @@ void Cluster::jumpWall() {
     m.life->setWall(static_cast<i64>(world.random.below(2 * most)) - static_cast<i64>(most));
 }
 
+void Cluster::leadWalls() {
+    world.count("fault all wall clocks ahead");
+    const auto setAll = [this](i64 offset_ns) {
+        for (auto& m : machines)
+            if (m->up()) m->life->setWall(offset_ns);
+    };
+    setAll(10 * kMinute);
+    world.after(10 * kSecond, [setAll] { setAll(0); });
+}
+
 Machine& Cluster::hostOf(GroupId group) {
     Machine* leader = leaderOf(group);
     if (!leader) world.fail(fmt::format("nobody leads group {}", group.value));

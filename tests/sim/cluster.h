@@ -45,6 +45,7 @@ struct Cluster {
     void cutLeader();  // from all other members, or them from it, or both
     void stopOne();    // a metadata process, as by SIGSTOP, for seconds
     void jumpWall();   // of some process
+    void leadWalls();  // All servers' clocks are ten minutes ahead, and are corrected ten seconds later.
     void fillOne();    // the disk of some metadata process, for a while
     void breakOne();   // it writes nothing any more, until a human sees to it
     void flipOne();    // a byte in the log of some metadata process, or the last segment goes: it finds out when it starts

@@ -56,7 +56,8 @@ client::Edit Editors::drawEdit(u32 number) {
     if (random_.oneIn(5)) edit.policy.inline_most = 1; // partial spans instead of patches
     for (u64 pieces = 1 + random_.below(2); pieces > 0; pieces--) {
         const u64 in_lane = random_.below(kLane), offset = (random_.below(kLanesEach) * kEditors + number) * kLane + in_lane;
-        const std::string bytes(1 + random_.below(kLane - in_lane), static_cast<char>(random_.next()));
+        const u64 length = 1 + random_.below(kLane - in_lane);
+        const std::string bytes(length, static_cast<char>(random_.next()));
         edit.pieces.push_back({offset, Buffer::copyOf(bytes)});
         plain_.replace(offset, bytes.size(), bytes);
     }

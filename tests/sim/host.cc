@@ -38,8 +38,8 @@ Host::Host(Machine& machine, i64 rate_ppm, i64 wall_offset)
       transport_(machine.cluster.network, clock_, machine.node, true),
       directory_([&c = machine.cluster] { return c.registryAddresses(); }),
       caller_(clock_, transport_, directory_, ClientId{}, Random(world_.random.next()), limitsOf(0)),
-      registrar_(clock_, transport_, directory_, ClientId{world_.random.next() | 1}, Random(world_.random.next()),
-                 limitsOf(kMinute)),
+      registrar_{clock_,           transport_, directory_, ClientId{world_.random.next() | 1}, Random(world_.random.next()),
+                 limitsOf(kMinute)}, // braces draw from left to right with every compiler
       cut_(machine.cluster.segment_bytes) {}
 
 Host::~Host() { CHECK(tasks_.running() == 0); }
@@ -114,7 +114,7 @@ void Host::begin() {
     cluster.network.join(machine_.address, machine_.node, *this);
     const raft::Group* own = server_->group(kRegistryGroup);
     if (machine_.role == registry::ServerRole::kRegistry && machine_.wiped == 0 && (!own || own->empty()))
-        server_->hostRequest(now(), 0, wire::encode(raft::HostRequest{cluster.registryFormat()}), effects_);
+        server_->hostRequest(now(), 0, net::encodeRequest(cluster.registryFormat()), effects_);
     carryOut();
     tick();
     flushRows();

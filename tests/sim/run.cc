@@ -32,7 +32,8 @@ public:
         : options_(options),
           world_(options.seed, options.trace, counts),
           chaos_(draw()),
-          cluster_(world_, options.bugs, shape(), policy(), !options.calm && world_.random.oneIn(3)) {}
+          // Braces draw from left to right with every compiler.
+          cluster_{world_, options.bugs, shape(), policy(), !options.calm && world_.random.oneIn(3)} {}
     ~Run() {
         for (auto& w : workers_) w->end();
         if (admin_) admin_->die();
@@ -172,6 +173,7 @@ private:
             strander_->self = strander_;
             strander_->tasks.spawn(strandLeader(cluster_, *strander_));
         }
+        if (options_.seed % 16 == 1 && !options_.calm && !options_.rush) cluster_.leadWalls();
         chaosSoon();
         if (cluster_.mixed) upgradesSoon();
         if (!options_.calm) nights_ = 1 + static_cast<u32>(world_.random.below(2));
@@ -495,6 +497,7 @@ const std::vector<std::string>& mustHappen() {
                                               "fault leader cut off",
                                               "fault metadata process stopped",
                                               "fault wall clock jumped",
+                                              "fault all wall clocks ahead",
                                               "fault wall clock hours off",
                                               "entries applied by another replica",
                                               "rows compared",

@@ -21,8 +21,9 @@ SHARING = ("a file is folded", "an editor compares its file", "a client grants a
            "a watched directory has changed", "an existing directory is leased")
 UPLOADING = ("a finished upload is edited, folded and compared", "a directory is listed by its index")
 PHOTOGRAPHING = ("a snapshot shows one moment", "a mirror has copied only the changes")
-CHUNK = 10          # seeds of a process: a failure hides at most these from the test
+CHUNK = 10 if LONG else 5   # seeds of a process: a failure hides at most these from the test
 failed = False
+pool = concurrent.futures.ThreadPoolExecutor(2)
 
 
 def chunk(first, runs, flags):
@@ -57,38 +58,49 @@ def choose(counts):
     print(f"CHOSEN = {tuple(chosen)}", *(f"never: {what}" for what in unseen(counts)), sep="\n")
 
 
-def batch(name, first, runs, flags, more=()):
-    """Runs the seeds and returns what they counted, and how many hours they simulated."""
-    counts, hours, all_good = collections.Counter(), 0, True
+def start(first, runs, flags, more=()):
+    """Queues the seeds. All batches are started before the first is awaited, so that both processors have work until the end."""
     work = [(n, min(CHUNK, first + runs - n)) for n in range(first, first + runs, CHUNK)] + [(n, 1) for n in more]
-    with concurrent.futures.ThreadPoolExecutor(2) as pool:
-        for (at, many), (code, output) in zip(work, pool.map(lambda w: chunk(*w, flags), work)):
-            counts.update(counted(output))
-            hours += sum(int(h) for h in re.findall(r": (\d+) h simulated", output))
-            if code != 0:
-                all_good = False
-                why = re.search(r"^seed .*", output, re.M)
-                print(output[-6000:])
-                report(False, f"{name}, seeds {at} to {at + many - 1}", why.group(0) if why else f"ended with {code}")
+    return first, runs, [(at, many, pool.submit(chunk, at, many, flags)) for at, many in work]
+
+
+def batch(name, queued):
+    """Waits for the seeds and returns what they counted, and how many hours they simulated."""
+    first, runs, work = queued
+    counts, hours, all_good = collections.Counter(), 0, True
+    for at, many, running in work:
+        code, output = running.result()
+        counts.update(counted(output))
+        hours += sum(int(h) for h in re.findall(r": (\d+) h simulated", output))
+        if code != 0:
+            all_good = False
+            why = re.search(r"^seed .*", output, re.M)
+            print(output[-6000:])
+            report(False, f"{name}, seeds {at} to {at + many - 1}", why.group(0) if why else f"ended with {code}")
     if all_good:
         report(True, f"{name}, seeds {first} to {first + runs - 1}")
     return counts, hours, all_good
 
 
 if sys.argv[1:] == ["--choose"]:
-    choose(batch("anything fails", FIRST, RUNS, [])[0])
+    choose(batch("anything fails", start(FIRST, RUNS, []))[0])
     sys.exit(1 if failed else 0)
 started = time.monotonic()
-_, calm_hours, _ = batch("nothing fails", 1, CALM, ["--calm"])
-counts, hours, all_good = batch("anything fails", FIRST, RUNS, [], [seed for seed in CHOSEN if not FIRST <= seed < FIRST + RUNS])
+calm = start(1, CALM, ["--calm"])
+faulty = start(FIRST, RUNS, [], [seed for seed in CHOSEN if not FIRST <= seed < FIRST + RUNS])
+uploading = start(1, 200 if LONG else 3, ["--uploads"])
+photographing = start(1, 200 if LONG else 2, ["--snapshots"], [] if LONG else [3, 4])
+repeated = pool.submit(chunk, FIRST, 2, ["--repeat"])
+_, calm_hours, _ = batch("nothing fails", calm)
+counts, hours, all_good = batch("anything fails", faulty)
 seconds = time.monotonic() - started
-uploaded, _, _ = batch("anything fails during uploads", 1, 200 if LONG else 3, ["--uploads"])
+uploaded, _, _ = batch("anything fails during uploads", uploading)
 counts.update(uploaded)
 report(all(uploaded[what] for what in UPLOADING), "uploads were finished and an index was built", str([uploaded[what] for what in UPLOADING]))
-photographed, _, _ = batch("anything fails while snapshots are taken", 1, 200 if LONG else 2, ["--snapshots"], [] if LONG else [3, 4])
+photographed, _, _ = batch("anything fails while snapshots are taken", photographing)
 counts.update(photographed)
 report(all(photographed[what] for what in PHOTOGRAPHING), "snapshots were taken and mirrored", str([photographed[what] for what in PHOTOGRAPHING]))
-code, output = chunk(FIRST, 2, ["--repeat"])
+code, output = repeated.result()
 report(code == 0, "a seed tells the same story twice", output[-2000:])
 for what, n in sorted(counts.items()):
     print(f"{n:10} {what}")

@@ -29,7 +29,7 @@ void Spans::applied(GroupId group, const raft::Command& command, const raft::Out
     const bool of_shard = kindOf(group) == GroupKind::kShard;
     const bool changes = of_shard && net::isOneOf<shard::ReplaceBlock, shard::ReportBad>(command.body);
     shard::Request request;
-    if (changes && wire::decode(command.body, request))
+    if (changes && shard::decodeRequest(command.body, request))
         if (const auto* replace = std::get_if<shard::ReplaceBlock>(&request)) replaces(*replace);
     const std::string spans = raft::prefixOf(group) + shard::SpanRows::kTable;
     for (const auto& [key, value, fresh] : writes) {

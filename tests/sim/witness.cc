@@ -16,7 +16,7 @@ u64 hashOf(std::string_view bytes) { return XXH3_64bits(bytes.data(), bytes.size
 // If the command is a step that sets a name which its transaction has not locked, this returns the name's key.
 std::optional<shard::EntryKey> unlockedEntryOf(const store::Reader& rows, const raft::Command& command) {
     shard::Request request;
-    if (!net::isOneOf<shard::Step>(command.body) || !wire::decode(command.body, request)) return std::nullopt;
+    if (!net::isOneOf<shard::Step>(command.body) || !shard::decodeRequest(command.body, request)) return std::nullopt;
     const auto& step = std::get<shard::Step>(request);
     const auto* set = std::get_if<shard::SetEntry>(&step.action);
     if (!set) return std::nullopt;
@@ -89,6 +89,10 @@ public:
         for (const auto& late : out.late) add(late.answer);
         auto [before, first_time] = witness_.outcomes.emplace(std::pair(group_.value, index), hashOf(all));
         if (first_time && witness_.spans) witness_.spans->applied(group_, c, out, rows.writes());
+        if (first_time && group_ == kCoordinatorGroup) {
+            if (!out.answer && !c.own) world_.transactions[{c.client, c.request}] = world_.daytime();
+            for (const auto& late : out.late) world_.transactions.erase({late.client, late.request});
+        }
         if (again) world_.count("entries replayed");
         else if (!first_time) world_.count("entries applied by another replica");
         if (!first_time && before->second != hashOf(all))

@@ -75,7 +75,8 @@ public:
     Faults faults;
     bool quiet = false; // hours pass: ticks and heartbeats are seldom
     u64 events = 0;
-    u64 print() const { return print_; } // of the whole story
+    std::map<std::pair<ClientId, RequestId>, u64> transactions; // that the coordinator has not ended: the daytime of their start
+    u64 print() const { return print_; }                        // of the whole story
 
 private:
     friend class NodeClock;

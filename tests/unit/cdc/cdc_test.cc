@@ -70,14 +70,14 @@ protected:
     std::string next() {
         if (calls.empty()) return "";
         shard::Request request;
-        EXPECT_TRUE(wire::decode(calls.front().body, request));
+        EXPECT_TRUE(shard::decodeRequest(calls.front().body, request));
         if (std::holds_alternative<shard::GetParent>(request)) return "GetParent";
         return std::visit([](const auto& action) { return std::string(std::remove_cvref_t<decltype(action)>::kName); },
                           std::get<shard::Step>(request).action);
     }
     u32 stepNumber() {
         shard::Request request;
-        EXPECT_TRUE(wire::decode(calls.front().body, request));
+        EXPECT_TRUE(shard::decodeRequest(calls.front().body, request));
         return std::get<shard::Step>(request).step;
     }
     void reply(const Result<std::string>& bytes) {
@@ -178,7 +178,7 @@ TEST_F(CoordinatorTest, MakeDirMayComeWithItsPolicyAfterTheDirectoryWasMoved) {
     reply(wire::encode(added));
     ASSERT_EQ(next(), "SetParent");
     shard::Request request;
-    ASSERT_TRUE(wire::decode(calls.front().body, request));
+    ASSERT_TRUE(shard::decodeRequest(calls.front().body, request));
     EXPECT_EQ(std::get<shard::SetParent>(std::get<shard::Step>(request).action).created_in, kP);
     const Call late = calls.front();
     calls.clear();
@@ -223,6 +223,89 @@ TEST_F(CoordinatorTest, PastThePointOfNoReturnAnErrorIsAskedAgainUnderANewStep) 
     EXPECT_GT(stepNumber(), first);
     ok();
     EXPECT_EQ(answer(id), "Ok");
+    nothingLeft();
+}
+
+// The source's shard is away for 26 minutes. The caller gets an error, and writes a newer file under the target's name.
+TEST_F(CoordinatorTest, ARenameThatLocksANameLateReplacesNothing) {
+    const InodeId newer = InodeId::make(InodeType::kFile, 9, ShardId{1});
+    const u64 source_away = ask(rename(kP, "draft", kQ, "final"));
+    age += 26 * kMinute;
+    locked(kF);
+    ASSERT_EQ(next(), "UnlockEntry");
+    ok();
+    EXPECT_EQ(answer(source_away), "Locked");
+    nothingLeft();
+
+    const u64 target_away = ask(rename(kP, "draft", kQ, "final"));
+    locked(kF);
+    age += kLockWithin + 1;
+    locked(newer);
+    for (int i = 0; i < 2; i++) {
+        ASSERT_EQ(next(), "UnlockEntry");
+        ok();
+    }
+    EXPECT_EQ(answer(target_away), "Locked");
+    nothingLeft();
+}
+
+TEST_F(CoordinatorTest, ARenameThatHasItsLocksInTimeEndsHoweverLongItTakes) {
+    const u64 id = ask(rename(kP, "draft", kQ, "final"));
+    age += kLockWithin;
+    locked(kF);
+    locked({});
+    for (const char* step : {"SetEntry", "RemoveEntry"}) {
+        age += kHour;
+        restart();
+        ASSERT_EQ(next(), step);
+        ok();
+    }
+    EXPECT_EQ(answer(id), "Ok");
+    nothingLeft();
+}
+
+// It cannot know how long the group had no leader.
+TEST_F(CoordinatorTest, ANewLeaderTurnsBackWhatHasNotLockedItsNamesYet) {
+    const u64 id = ask(removeDir("d"));
+    const std::string sent = calls.front().body;
+    restart();
+    EXPECT_EQ(calls.front().body, sent);
+    locked(kD);
+    ASSERT_EQ(next(), "UnlockEntry");
+    ok();
+    EXPECT_EQ(answer(id), "Locked");
+    nothingLeft();
+}
+
+TEST_F(CoordinatorTest, NoStepIsSentBetweenALateLockAndItsRefusal) {
+    ask(rename(kP, "draft", kQ, "final"));
+    age += kHour;
+    const u64 token = std::exchange(calls, {}).front().token;
+    machine->heard(kv, now(), token, wire::encode(shard::LockEntry::Reply{kF, {}}), *this);
+    const auto both = std::exchange(proposals, {});
+    ASSERT_EQ(both.size(), 2u);
+    (void)apply(both[0], {}, true);
+    run();
+    EXPECT_EQ(next(), "");
+    (void)apply(both[1], {}, true);
+    run();
+    EXPECT_EQ(next(), "UnlockEntry");
+}
+
+TEST_F(CoordinatorTest, ALateLockThatShowsAnotherErrorIsAnsweredWithThatError) {
+    Rename op = rename(kP, "draft", kQ, "final");
+    op.no_replace = true;
+    const u64 id = ask(op);
+    locked(kF);
+    age += kHour;
+    locked(kD);
+    age += kSecond;
+    run();
+    for (int i = 0; i < 2; i++) {
+        ASSERT_EQ(next(), "UnlockEntry");
+        ok();
+    }
+    EXPECT_EQ(answer(id), "Exists");
     nothingLeft();
 }
 
@@ -374,7 +457,7 @@ TEST_F(CoordinatorTest, ARestartAfterAnyStepGoesOnWithTheSameStep) {
         for (int i = 0; i < 40 && answer(id) == "none"; i++) {
             ASSERT_NE(next(), "");
             const std::string before = calls.front().body;
-            restart();
+            if (next() != "LockEntry") restart(); // ANewLeaderTurnsBackWhatHasNotLockedItsNamesYet has that case
             ASSERT_EQ(calls.size(), 1u);
             EXPECT_EQ(calls.front().body, before);
             if (next() == "GetParent") parent(kRoot);
