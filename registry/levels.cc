@@ -123,7 +123,6 @@ GetLevels::Reply Levels::report(const store::Reader& r, Age now) const {
     reply.level = aim.row.level;
     reply.ready = aim.row.ready;
     reply.newest = newest();
-    reply.listening = now.value < begunAt_.value + kListenNs;
     reply.hold = hold_;
     const bool rises = !aim.folders && reply.newest >= aim.level;
     if (rises && !hold_.held && readyFrom_.value != 0 && allReady(r, aim, now))
@@ -142,6 +141,8 @@ GetLevels::Reply Levels::report(const store::Reader& r, Age now) const {
             one.groups = said.groups;
             reply.kept = reply.kept || said.hold == hold_;
         }
+        // The servers bring the hold, too, so the leader knows everything once each has announced itself.
+        if (one.level == 0 && now.value < begunAt_.value + kListenNs) reply.listening = true;
         reply.servers.push_back(std::move(one));
     }
     return reply;

@@ -196,6 +196,23 @@ TEST_F(RegistryLevels, AnAdministratorMayHoldItAndTheNextLeaderKnows) {
     EXPECT_FALSE(levels().hold.held);
 }
 
+TEST_F(RegistryLevels, ANewLeaderListensOnlyUntilEveryServerHasAnnouncedItself) {
+    leaderChanges();
+    all["blocks-0"].runs = false;
+    run(kSecond);
+    EXPECT_TRUE(levels().listening);
+    all["blocks-0"].runs = true;
+    run(kSecond);
+    EXPECT_FALSE(levels().listening);
+
+    leaderChanges();
+    all["shard-0"].level = 2; // It never announces itself.
+    run(6 * kSecond);
+    EXPECT_TRUE(levels().listening);
+    run(kSecond);
+    EXPECT_FALSE(levels().listening);
+}
+
 TEST_F(RegistryLevels, NobodyFinishesAnUpgradeWhileAServerIsOldOrAway) {
     all["shard-0"].level = 2;
     run(kMinute);
