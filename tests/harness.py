@@ -19,6 +19,7 @@ import contextlib, copy, json, os, shutil, signal, subprocess, sys, tempfile, ti
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ.get("SKUA_BUILD") or os.path.join(ROOT, "build/release")
 OWN_PROC = ("unshare", "--pid", "--fork", "--mount-proc")     # a client that runs under this shares no memory with block servers
+SANITIZED = any(name in os.path.basename(BUILD) for name in ("address", "thread"))
 LONG = bool(os.environ.get("SKUA_LONG"))
 SLACK = float(os.environ.get("SKUA_SLACK") or 0)             # seconds; see limit()
 _promises = []
@@ -95,7 +96,7 @@ def wait_for(condition, seconds=30, what="the condition"):
         waited = time.monotonic() - started
         if waited > limit(seconds):
             raise AssertionError(f"{what} did not come within {limit(seconds):.0f} s")
-        time.sleep(min(0.05 + waited / 10, 0.5))
+        time.sleep(min(0.05 + waited / 3, 0.5))
 
 
 def hangs(seconds, *command, input=b"", env=None):

@@ -122,6 +122,11 @@ def check_default_arguments(s, complain):
                 complain(function.start(), f"{m[1]} is built in braces as a default argument of a coroutine; use a named constant")
 
 
+def check_encoded_variants(s, complain):
+    for m in re.finditer(r"\bwire::encode\((\w+::)?(Host)?Request[({]", s):
+        complain(m.start(), "this compiles the codec of every request; use net::encodeRequest")
+
+
 def main():
     found = 0
     for path in files():
@@ -139,6 +144,8 @@ def main():
         if not path.startswith("tests/unit"):
             check_co_await(code, complain)
             check_default_arguments(code, complain)
+        if path != "tests/unit/core/codec_test.cc":
+            check_encoded_variants(code, complain)
         lines = text.count("\n")
         if lines > (MAX_MESSAGES if path.endswith("/messages.h") else MAX_LINES):
             complain(len(text), f"{lines} lines: is there a second idea in it?")

@@ -4,6 +4,7 @@
 A GoogleTest binary counts its cases; any other program counts its lines "ok NAME", "FAIL NAME: why" and
 "skip NAME: why". A program that ends badly without a FAIL line counts as one failure. Everything a failed
 program printed is shown. Each program has a line when it ends, so lines of suites that run side by side mix.
+BUILD/tests/times.tsv gets the seconds and the processor seconds of each program, servers included.
 
 Tests with real processes wait for most of their time, and the other suites compute. So both kinds run side by side, and each
 promise of a Python test is a job of its own. With --long, one suite runs after the other, file by file.
@@ -18,6 +19,7 @@ parser.add_argument("--suites", default="")
 parser.add_argument("--long", action="store_true")
 parser.add_argument("--sanitized", action="store_true")
 parser.add_argument("--threads", action="store_true", help="for ThreadSanitizer: leaves out the simulator, which has one thread")
+parser.add_argument("--only", default="", help="a regular expression: runs only the programs and promises whose names it finds")
 args = parser.parse_args()
 root = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 os.chdir(root)
@@ -38,16 +40,18 @@ if args.threads:    # a server that has a race goes on, and no test reads its ou
 class Outcome:
     def __init__(self, name):
         self.name, self.passed, self.failed, self.skipped, self.output, self.seconds = name, 0, 0, 0, "", 0.0
+        self.processor_seconds = 0.0
 
 
 def run(name, command, limit_s):
     out = Outcome(name)
     started = time.monotonic()
     gtest = "/tests/unit/" in command[0]
-    with tempfile.NamedTemporaryFile(suffix=".json") as report:
+    with tempfile.NamedTemporaryFile(suffix=".json") as report, tempfile.NamedTemporaryFile() as used:
         if gtest:
             command = command + ["--gtest_output=json:" + report.name, "--gtest_brief=1"]
-        code, out.output = run_limited(command, env, limit_s)
+        code, out.output = run_limited([sys.executable, "-S", "tests/processor_time.py", used.name, *command], env, limit_s)
+        out.processor_seconds = float(used.read() or 0)
         if gtest:
             try:
                 result = json.load(open(report.name))
@@ -99,7 +103,7 @@ suites = {
     "posix": (1, 3600 if args.long else 1200 * slow, python("tests/posix/*_test.py")),
 }
 chosen = args.suites.replace(",", " ").split() if args.suites else list(suites)
-totals, failures = [0, 0, 0], []
+totals, failures, times = [0, 0, 0], [], []
 telling = threading.Lock()
 
 
@@ -107,7 +111,8 @@ def tell(suite, out):
     with telling:
         for i, n in enumerate((out.passed, out.failed, out.skipped)):
             totals[i] += n
-        print(f"{suite:8}{out.passed:4} passed {out.failed:3} failed {out.seconds:6.1f} s  {out.name}"
+        times.append((out.processor_seconds, out.seconds, time.monotonic() - started, suite, out.name))
+        print(f"{suite:8}{out.passed:4} passed {out.failed:3} failed {out.seconds:6.1f} s {out.processor_seconds:6.1f} CPU s  {out.name}"
               + (f", {out.skipped} skipped" if out.skipped else ""), flush=True)
         if out.failed:
             print("\n".join("    " + line for line in out.output.splitlines()[-200:]), flush=True)
@@ -120,7 +125,7 @@ def run_all(jobs, at_once):
     """Tells of each job as it ends."""
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         # Not raised in a thread that nobody asks: a program that was not counted would look like one that passed.
-        for done in [pool.submit(lambda j=j: tell(j.suite, run(j.name, j.command, j.limit_s))) for j in jobs]:
+        for done in [pool.submit(lambda j=j: tell(j.suite, run(j.name, j.command, j.limit_s))) for j in jobs if re.search(args.only, j.name)]:
             done.result()
 
 
@@ -150,6 +155,13 @@ def yielding(job):
     return job._replace(command=["sh", "-c", '(echo 10 > /proc/self/autogroup) 2> /dev/null; exec nice -n 10 "$@"', "sh", *job.command])
 
 
+def write_times():
+    os.makedirs(build("tests"), exist_ok=True)
+    with open(build("tests/times.tsv"), "w", encoding="utf-8") as f:
+        f.write("processor seconds\tseconds\tended at\tsuite\ttest\n")
+        f.writelines("%.1f\t%.1f\t%.0f\t%s\t%s\n" % row for row in sorted(times, reverse=True))
+
+
 started = time.monotonic()
 if args.long:
     for suite in chosen:
@@ -167,6 +179,7 @@ for path in sorted(glob.glob(races.name + "/*")) if args.threads else ():
     tell("threads", report)
 for name in failures:
     print(f"failed: {name}")
-print(f"in {time.monotonic() - started:.0f} s")
+write_times()
+print(f"in {time.monotonic() - started:.0f} s, with {sum(row[0] for row in times):.0f} processor seconds; {build('tests/times.tsv')} has each test's")
 print(f"{totals[0]} passed, {totals[1]} failed" + (f", {totals[2]} skipped" if totals[2] else ""), flush=True)
 sys.exit(1 if totals[1] or totals[0] == 0 else 0)

@@ -7,9 +7,9 @@ what was acknowledged is read back at once, too. Editor does the same by editing
         with paused(workers): ...       # no operation is under way
     # Here all were checked, and `skua admin fsck` has found nothing.
 """
-import contextlib, os, random, shutil, subprocess, tempfile, threading, time
+import contextlib, ctypes, functools, os, random, shutil, subprocess, tempfile, threading, time
 
-from harness import LONG, wait_for
+from harness import BUILD, LONG, SANITIZED, wait_for
 
 CLIENTS = 16
 PAUSE = 0.0 if LONG else 0.5    # most faults last as long as a timer, and clients that never pause would take all processors meanwhile
@@ -112,6 +112,40 @@ class Worker(threading.Thread):
             shutil.rmtree(copy)
 
 
+@functools.cache
+def libskua():
+    library = ctypes.CDLL(f"{BUILD}/libskua.so.1")
+    library.skua_open.restype = library.skua_write.restype = ctypes.c_int64
+    library.skua_error.restype = ctypes.c_char_p
+    return library
+
+
+class LibraryWorker(Worker):
+    """Makes its changes through one connection of libskua, which costs far less than a process for each. `skua` reads them back."""
+
+    def run(self):
+        self.fs = ctypes.c_void_p()
+        if libskua().skua_connect(self.c.env["SKUA_CONFIG"].encode(), b"timeout=150s", ctypes.byref(self.fs)) != 0:
+            self.wrong.append(f"{self.dir}: {libskua().skua_error().decode()}")
+            return
+        try:
+            super().run()
+        finally:
+            libskua().skua_disconnect(self.fs)
+
+    def attempt(self, command, path, to=None, input=None):
+        library, path = libskua(), path.encode()
+        if command == "rm":
+            return library.skua_unlink(self.fs, path) == 0
+        if command == "mv":
+            return library.skua_rename(self.fs, path, to.encode(), 0) == 0
+        file = ctypes.c_int64(library.skua_open(self.fs, path, os.O_WRONLY | os.O_CREAT | os.O_TRUNC, 0o644))
+        if file.value < 0:
+            return False
+        written = library.skua_write(self.fs, file, input, ctypes.c_size_t(len(input)), ctypes.c_uint64(0))
+        return library.skua_close(self.fs, file) == 0 and written == len(input)
+
+
 class Editor(Worker):
     """Edits files in place, through a mount that waits for missing servers: so no call may fail."""
 
@@ -186,7 +220,9 @@ def under_load(c, seed=0, known=None, over=True, workers=None, limit=60, pause=P
     `over`: the cluster is to be healthy by then. `workers`: others than CLIENTS of the usual ones. `limit`: seconds for each wait.
     `pause`: of the usual workers, before each operation."""
     if not workers:
-        workers = [Worker(c, n, known and known[n]) for n in range(CLIENTS)]
+        # Without a pause, the library would write gigabytes. Python cannot load it if it has a sanitizer.
+        kinds = [Worker] + 3 * [LibraryWorker if pause and not SANITIZED else Worker]
+        workers = [kinds[n % len(kinds)](c, n, known and known[n]) for n in range(CLIENTS)]
         for w in workers:
             w.pause = pause
     if not any(w.known for w in workers):

@@ -176,9 +176,11 @@ def servers_count_requests_and_bytes_by_key():
         busy.skua("cp", "skua:/large", f"{c.scratch}/back")
         assert read(f"{c.scratch}/back") == LARGE
         text_with(shard, "/metrics", 'skua_key_requests_total{key="busy"}')
-        text = text_with(blocks, "/metrics", 'skua_key_requests_total{key="busy"}')
-        for way in ("received", "sent"):
-            assert float(re.search(rf'skua_key_{way}_bytes_total{{key="busy"}} (\S+)', text)[1]) >= len(LARGE), text
+
+        def counted(way):   # The server renews its metrics from time to time.
+            text = text_with(blocks, "/metrics", 'skua_key_requests_total{key="busy"}')
+            return float(re.search(rf'skua_key_{way}_bytes_total{{key="busy"}} (\S+)', text)[1])
+        wait_for(lambda: min(counted("received"), counted("sent")) >= len(LARGE), 30, "the bytes of the key in the metrics")
 
 
 main()

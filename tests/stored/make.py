@@ -71,4 +71,6 @@ with open_stored(f"format-{LEVEL - 1}") as c:
     for command in glob.glob(f"{c.dir}/run/*.cmd"):
         c.kill(os.path.basename(command)[:-4])
         run("sed", "-i", f"s#{c.dir}#/srv/skua/c#g; s#{c.build}#/usr/libexec/skua#g", command)
+    # Reserved space becomes holes, which tar leaves out. Otherwise each test would unpack two gigabytes of zeros.
+    run("find", c.dir, "-type", "f", "-size", "+64k", "-exec", "fallocate", "--dig-holes", "{}", ";", timeout=600)
     run("tar", "-S", "-I", "zstd -12", "-cf", f"{TO}/store.tar.zst", "--exclude=logs/*", "--transform=s#^cluster#c#", "-C", c.scratch, "cluster", timeout=600)

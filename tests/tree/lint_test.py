@@ -41,6 +41,7 @@ def wrong_layers_wire_types_and_dangerous_defaults_are_found():
     assert found(lint.check_wire_types, "client/cli/files/a.cc", '#include "shard/messages.h"\nshard::Xattr x; // cdc::MakeDir') == 2
     assert found(lint.check_wire_types, "client/tree/a.cc", '#include "shard/messages.h"\nshard::Xattr x;') == 0
     assert found(lint.check_default_arguments, "Task<> f(InodeId a = {}, Remover b = {});") == 1
+    assert found(lint.check_encoded_variants, "wire::encode(shard::Request(op)); wire::encode(GroupRequest{}); net::encodeRequest(op);") == 1
 
 
 main()

@@ -8,7 +8,7 @@ import fcntl, os, subprocess, sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import ROOT
 
-FIRST, PREVIOUS = "7b0b4ae", "0a6e3af"     # levels 2 and 5
+FIRST, SECOND, PREVIOUS = "7b0b4ae", "0a6e3af", "70bac67"     # levels 2, 5 and 11
 # A release whose own Makefile compiles each file by itself takes three times as long: it is built with those of a later commit.
 BUILT_WITH = {FIRST: ("acf0d53", ["Makefile", "tools/join.py"])}
 

@@ -11,7 +11,7 @@ sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for 
 from checked import Worker, under_load
 from harness import BUILD, Cluster, Skip, main, promise, require_mount, wait_for
 from keyed import demands_tls, read, refusal, with_key
-from releases import FIRST, PREVIOUS, programs
+from releases import FIRST, PREVIOUS, SECOND, programs
 
 SEED = int(os.environ.get("SEED", "1"))
 DISKS = 8
@@ -152,8 +152,8 @@ def raise_level(c):
     c.wait_for_level()
 
 
-def secure(r, old, new):
-    """Clients of the earlier release work beside volumes and named keys, until the cluster is secure."""
+def secure(r, old, new, old_has_tls):
+    """Clients of the earlier release work beside volumes and named keys. If they lack TLS, a secure cluster refuses them."""
     c = r.c.by(new)
     with r.load():
         c.skua("volume", "create", "/lab")
@@ -173,7 +173,10 @@ def secure(r, old, new):
     now = c.status()
     assert now["secure"] and all(demands_tls(server["address"]) for server in now["servers"] if server["role"] != "mount")
     assert lab.skua("cat", "/g").stdout == DATA
-    refusal(c.by(old), "ls", "/")
+    if old_has_tls:
+        assert c.by(old).skua("cat", "/lab/g").stdout == DATA
+    else:
+        refusal(c.by(old), "ls", "/")
 
 
 def upgrade_and_back(release):
@@ -197,12 +200,17 @@ def upgrade_and_back(release):
                 r.restart(name, new, kill=True)
                 r.healthy()
         r.no_long_pause("raising the level")
-        secure(r, old, new)
+        secure(r, old, new, old_has_tls=release not in (FIRST, SECOND))
 
 
 @promise
 def the_previous_release_is_upgraded_server_by_server_and_back_while_clients_of_both_work():
     upgrade_and_back(PREVIOUS)
+
+
+@promise
+def the_second_release_is_upgraded_in_the_same_way():
+    upgrade_and_back(SECOND)
 
 
 @promise

@@ -1,0 +1,87 @@
+#!/usr/bin/env python3
+"""What `make check` runs, remembers and says (tests/check.py), and what tests/run.py counts as a test's processor time."""
+import contextlib
+import io
+import os
+import sys
+import tempfile
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
+import check
+from harness import ROOT, main, promise, run
+
+
+@contextlib.contextmanager
+def repository():
+    with tempfile.TemporaryDirectory(prefix="skua-test-") as root:
+        Path(root, ".gitignore").write_text("build\n")
+        for command in (["init", "-q"], ["add", "."], ["-c", "user.name=t", "-c", "user.email=t@example.org", "commit", "-qm", "first"]):
+            run("git", *command, cwd=root)
+        yield root
+
+
+def checked(root, **parts):
+    """Whether all parts have passed, which ones have run, and what was printed."""
+    ran = Path(root, "build/ran")
+    ran.unlink(missing_ok=True)
+    commands = {name: [f"echo {name} >> {ran}", command] for name, command in parts.items()}
+    with contextlib.redirect_stdout(io.StringIO()) as said:
+        passed = check.check(root, commands, list(parts))
+    return passed, ran.read_text().split() if ran.exists() else [], said.getvalue()
+
+
+@promise
+def an_interrupted_check_goes_on_with_the_part_that_it_was_in():
+    with repository() as root:
+        passed, ran, said = checked(root, first="echo 7 passed, 0 failed", second=f"kill -INT {os.getpid()}", third="true")
+        assert (passed, ran) == (False, ["first", "second"]) and said.count("not run") == 2, said
+        passed, ran, said = checked(root, first="false", second="true", third="true")
+        assert (passed, ran) == (True, ["second", "third"]), said
+        assert "7 checks" in said and f"on commit {check.git(root, 'rev-parse', '--short', 'HEAD')}:" in said, said
+
+
+@promise
+def a_part_that_fails_or_is_skipped_stops_no_other_and_runs_again():
+    with repository() as root:
+        passed, ran, said = checked(root, broken="false", skipped="echo skip it: why", fine="true")
+        assert (passed, ran) == (False, ["broken", "skipped", "fine"]) and "build/check/broken.log" in said, said
+        assert checked(root, broken="true", skipped="true", fine="true")[:2] == (True, ["broken", "skipped"])
+
+
+@promise
+def a_result_counts_only_for_the_files_that_it_was_taken_on():
+    with repository() as root:
+        assert checked(root, part="true")[:2] == (True, ["part"])
+        Path(root, "new.cc").write_text("")
+        passed, ran, said = checked(root, part="true")
+        assert (passed, ran) == (True, ["part"]) and "with uncommitted changes" in said, said
+        assert not checked(root, editing="echo more > new.cc")[0]
+        assert run("git", "status", "--short", cwd=root).stdout == b"?? new.cc\n"
+
+
+BUSY_DAEMON = """
+import os, sys, time
+reader, writer = os.pipe()
+if os.fork() == 0:
+    if daemon := os.fork():
+        os.write(writer, b"%d" % daemon)
+        os._exit(0)
+    while time.process_time() < 0.5:
+        pass
+    os._exit(0)
+daemon = int(os.read(reader, 20))
+while os.path.exists(f"/proc/{daemon}"):
+    time.sleep(0.05)
+sys.exit(3)
+"""
+
+
+@promise
+def the_processor_time_of_a_test_includes_servers_that_have_left_their_parent():
+    with tempfile.NamedTemporaryFile() as used:
+        done = run(sys.executable, f"{ROOT}/tests/processor_time.py", used.name, sys.executable, "-c", BUSY_DAEMON, check=False)
+        assert done.returncode == 3 and float(used.read()) >= 0.5, done
+
+
+main()
