@@ -35,6 +35,10 @@ ifeq ($(MAKELEVEL)$(filter clean,$(MAKECMDGOALS)),0)
 MAKEFLAGS += -j$(shell awk -v cores=$$(nproc) '/^MemAvailable/ {fit = int($$2 / 500000)} END {print fit < 1 ? 1 : fit < cores ? fit : cores}' /proc/meminfo)
 endif
 
+ifneq ($(and $(filter clean,$(MAKECMDGOALS)),$(filter-out clean,$(MAKECMDGOALS))),)
+$(error run `make clean` by itself, because it removes files that make has read already)
+endif
+
 VERSION := 0.1.0
 CPPFLAGS += -I. -DSKUA_VERSION='"$(VERSION)"' -D_FILE_OFFSET_BITS=64
 LANGUAGE_FLAGS := -std=c++23 -fPIC -g1 -Wall -Wextra -Werror -ffunction-sections
@@ -79,8 +83,8 @@ archivesOf = $(patsubst -l%,lib%.a,$(1))
 hidden = $(addprefix -Wl$(comma)--exclude-libs=,$(call archivesOf,$(filter-out -ljemalloc_pic,$(1))))
 static = $(call hidden,$(1) -lstdc++) -Wl,-Bstatic $(1) -Wl,-Bdynamic -lisal -static-libstdc++ -static-libgcc
 carried = $(call static,$(1) -luring -lxxhash -lssl -lcrypto)
-# A security update of OpenSSL links the programs again. The archives themselves have the time of their release.
-UPDATED := $(O)/openssl-version
+# A security update of OpenSSL links the programs again.
+UPDATED = $(OPENSSL_VERSION)
 programLibs = $(call carried,$(1) -lrocksdb -lgflags -lsnappy -lz -lbz2 -llz4 -lzstd -ljemalloc_pic) \
     -Wl,-rpath,'$$ORIGIN/../lib/skua:$$ORIGIN/../../lib/skua'
 LIBS_libskua = $(call carried,) -Wl,-z,defs -Wl,-rpath,'$$ORIGIN/skua'
@@ -99,8 +103,9 @@ LIB_registry := $(filter-out $(LIB_map),$(call sources,registry))
 # It brings RocksDB, which the mount, the gateway and libskua do without.
 LIB_store  := $(call sources,core/store)
 LIB_core   := $(filter-out $(LIB_store),$(call sources,core))
-# The parts of commands and of administration that handle every row of a cluster, or that measure.
-LIB_bulk   := $(wildcard $(addprefix client/admin/,backup_file.cc fsck_join.cc sorted_records.cc) client/cli/bench/bench_io_run.cc)
+# These parts of commands and of administration handle every row of a cluster or a listing, or they measure. They are optimised.
+LIB_bulk   := $(addprefix client/admin/,backup_file.cc fsck_join.cc sorted_records.cc) \
+    $(addprefix client/cli/,bench/bench_io_run.cc bench/bench_meta.cc command.cc files/find.cc files/ls.cc)
 LIB_cli    := $(filter-out $(LIB_bulk),$(call sources,client/cli))
 LIB_admin  := $(filter-out $(LIB_bulk),$(call sources,client/admin client/mounts))
 LIB_api    := $(call sources,client/api)
@@ -126,8 +131,8 @@ USES_skua-registry := registry raft map store core
 USES_skua-cdc      := cdc raft map store core
 USES_skua-shard    := shard raft map store core
 USES_skua-blocks   := blocks map store core
-USES_skua-fuse     := fuse admin bulk client map core
-USES_skua-s3       := s3 s3protocol admin bulk client map core
+USES_skua-fuse     := fuse admin client map core
+USES_skua-s3       := s3 s3protocol admin client map core
 MAIN_skua          := client/cli/main.cc
 MAIN_skua-registry := registry/main.cc
 MAIN_skua-cdc      := cdc/main.cc
@@ -146,7 +151,6 @@ all: $(BINARIES) libskua compile_commands.json
 include tools/compile.mk
 $(eval $(call compiledIn,$(O),$$(CXXFLAGS),$(CXX)))
 $(call librariesIn,$(O),$(LIBRARIES))
-$(call remember,$(O)/openssl-version,version $(shell dpkg-query -W libssl-dev 2>/dev/null))
 
 define program
 $(call compiledWith,$(O),$(call objects,$(MAIN_$(1))),$(HEADER_$(firstword $(USES_$(1)))),$(if $(filter cli,$(USES_$(1))),-O0))
@@ -207,5 +211,5 @@ help:
 clean:
 	rm -rf build compile_commands.json
 
-.PHONY: all libskua deps deps-quick install uninstall dist wheel deb format help clean
-.SECONDARY:
+.PHONY: always all libskua deps deps-quick install uninstall dist wheel deb format help clean
+.DELETE_ON_ERROR:

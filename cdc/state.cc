@@ -12,7 +12,12 @@ namespace skua::cdc {
 
 namespace {
 
+constexpr u64 kMostLost = u64{1} << 32; // A recovery skips so many numbers.
+
 Meta metaOf(const store::Reader& r) { return Metas::get(r, {}).value_or(Meta{}); }
+
+// The shards may have done more steps of such a transaction than its row knows, so it must go the same way again.
+bool isFromBeforeRecovery(const store::Reader& r, TxnId id) { return metaOf(r).last_txn.value - id.value >= kMostLost; }
 
 template <class Op>
 constexpr bool kAsks = Among<Op, Pending, Check, ListSnapshots>;
@@ -398,7 +403,7 @@ void Coordinator::heard(const store::Reader& r, raft::Time now, u64 token, const
         else if (reply) done.reply.value = *reply;
         else done.error = reply.error();
         leader.propose(net::encodeRequest(done));
-        if (reply && flight->second.locking && isLate(id, now.age)) {
+        if (reply && flight->second.locking && isLate(id, now.age) && !isFromBeforeRecovery(r, id)) {
             // This entry looks like a shard's refusal of the next step, so replicas of every release apply it alike.
             PROBE("a transaction turns back, because it has locked a name late");
             flight->second.turns_back = true;
@@ -453,7 +458,6 @@ void Coordinator::format(store::Transaction& t, raft::Time, std::string_view con
 
 // Shards remember the steps of lost transactions, and their entries name lost directories.
 void Coordinator::recovered(store::Transaction& t) {
-    constexpr u64 kMostLost = u64{1} << 32;
     Meta meta = metaOf(t);
     meta.last_txn.value += kMostLost;
     meta.last_directory = std::min(meta.last_directory + kMostLost, InodeId::kMaxCounter);

@@ -15,6 +15,7 @@ import tempfile
 import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+CHOICES = {"SUITES", "O", "BUILD", "SAN", "CXX", "LINK", "CROSS", "JOIN", "EXTRA", "PARTS"}
 # Between them, these use every program and every kind of thread.
 SANITIZED_CLUSTER_TESTS = "cluster/(data|cp|tls|shard_loops|s3|snapshots)_test|posix/semantics_test"
 
@@ -52,31 +53,34 @@ def tree_of(root):
 
 
 def run_part(root, commands, log_path):
-    """Shows the output, and copies it to the log. Returns the part's verdict and how many checks have passed."""
-    checks = 0
+    """Shows the output, and copies it to the log. Returns the part's verdict, and how many checks passed and were skipped."""
+    checks = skips = 0
+    # These would choose other builds, or fewer tests.
+    env = {name: value for name, value in os.environ.items() if name not in CHOICES and not name.startswith("SKUA_")}
+    env["SKUA_REQUIRE_MOUNT"] = "1"
     with open(log_path, "w", encoding="utf-8") as log:
         for command in commands:
             print("$ " + command, flush=True)
-            with subprocess.Popen(command, shell=True, cwd=root, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                  errors="replace") as process:
+            with subprocess.Popen(command, shell=True, cwd=root, env=env, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                                  text=True, errors="replace") as process:
                 passed = skipped = 0
                 try:
                     for line in process.stdout:
                         print(line, end="", flush=True)
                         log.write(line)
                         passed += line.startswith("ok ")
-                        skipped += line.startswith("skip ")
+                        skipped += line.lstrip().startswith("skip ")
                         if total := re.match(r"(\d+) passed, \d+ failed", line):
                             passed = int(total[1])
                 except KeyboardInterrupt:   # The tests have heard it, too, and remove their clusters now.
                     process.communicate()
                     raise
-            checks += passed
+            checks, skips = checks + passed, skips + skipped
             if process.returncode != 0:
-                return "FAILED", checks
+                return "FAILED", checks, skips
             if skipped and not passed:
-                return "SKIPPED", checks
-    return "passed", checks
+                return "SKIPPED", checks, skips
+    return "passed", checks, skips
 
 
 def check(root, parts, chosen):
@@ -96,11 +100,11 @@ def check(root, parts, chosen):
             if results.get(name, {}).get("verdict") == "passed":
                 continue
             started = time.monotonic()
-            verdict, checks = run_part(root, parts[name], os.path.join(folder, name + ".log"))
+            verdict, checks, skips = run_part(root, parts[name], os.path.join(folder, name + ".log"))
             if tree_of(root) != tree:
                 print(f"Files have changed during the part {name}, so it does not count. Run `make check` again.")
                 break
-            results[name] = {"verdict": verdict, "checks": checks, "seconds": round(time.monotonic() - started)}
+            results[name] = {"verdict": verdict, "checks": checks, "skips": skips, "seconds": round(time.monotonic() - started)}
             with open(record + ".new", "w", encoding="utf-8") as f:
                 json.dump(results, f)
             os.replace(record + ".new", record)
@@ -112,8 +116,9 @@ def check(root, parts, chosen):
     return all(results.get(name, {}).get("verdict") == "passed" for name in chosen)
 
 
-def row_of(name, verdict, checks, seconds):
+def row_of(name, verdict, checks, skips, seconds):
     row = f"{verdict:8}{seconds // 60:3} min {seconds % 60:2} s" + (f"{checks:7} checks" if checks else "")
+    row += f", {skips} skipped" if skips else ""
     return row if verdict == "passed" else f"{row}  see build/check/{name}.log"
 
 

@@ -58,7 +58,9 @@ $(TEST_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o | $(PRODUCT_LIBRARY)
 SERVERS_AND_CLIENT := client blocks shard cdc registry raft map store core
 $(MEASURING_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o $(call linked,$(SERVERS_AND_CLIENT))
 	$(call linkTest)
-$(SIM): $(call linked,sim $(SERVERS_AND_CLIENT) admin bulk)
+# It runs a tenth faster with its libraries inside.
+$(SIM): private TEST_LIBS = $(call programLibs,)
+$(SIM): $(call linked,sim $(SERVERS_AND_CLIENT) admin bulk) Makefile
 	$(call linkTest)
 $(SCALE): $(call linked,scale $(SERVERS_AND_CLIENT) admin bulk)
 	$(call linkTest)

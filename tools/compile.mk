@@ -13,7 +13,18 @@ step = $(eval STEPS_BEGUN += .)@echo "[$(words $(STEPS_BEGUN))/$(STEPS)] $(1)"
 endif
 
 # $(call remember,FILE,TEXT) writes the file only if its text differs, so that it can be a prerequisite.
-remember = $(if $(subst x$(strip $(2))x,,x$(file < $(1))x),$(shell mkdir -p $(dir $(1)))$(file > $(1),$(strip $(2))))
+remember = $(if $(subst x$(strip $(2))x,,x$(strip $(file < $(1)))x),$(shell mkdir -p $(dir $(1)))$(file > $(1),$(strip $(2))))
+
+# These files change with the versions of packages, whose own files have the time of their release. They are included, so
+# that make installs packages and renews the files before it compiles anything.
+HEADER_VERSIONS := $(O)/header-versions.mk
+OPENSSL_VERSION := $(O)/openssl-version.mk
+$(HEADER_VERSIONS): PACKAGES := clang-19 libstdc++-12-dev libc6-dev linux-libc-dev libfmt-dev liburing-dev nlohmann-json3-dev
+$(OPENSSL_VERSION): PACKAGES := libssl-dev
+$(HEADER_VERSIONS) $(OPENSSL_VERSION): always | deps-quick $(if $(COUNT_STEPS),,$(if $(filter test test-long,$(MAKECMDGOALS)),deps))
+	@mkdir -p $(@D) && versions=$$(dpkg-query -W $(PACKAGES) 2>&1 | sed 's/^/# /') && \
+	    { [ "$$versions" = "$$(cat $@ 2>/dev/null)" ] || echo "$$versions" > $@; }
+-include $(HEADER_VERSIONS) $(OPENSSL_VERSION)
 
 # --- ccache --------------------------------------------------------------------------------------------
 CCACHE := $(shell command -v ccache 2>/dev/null)
@@ -61,9 +72,9 @@ $(1)/joined/%.o: $(JOINED)/%.cc $(1)/flags | deps-quick
 $(1)/obj/%.o: %.cc $(1)/flags | deps-quick
 	$$(call compile,$(2),$$<)
 $(1)/precompiled/O0/%.h.gch: private OPTIMISE := -O0
-$(1)/precompiled/O0/%.h.gch: %.h $(1)/flags | deps-quick
+$(1)/precompiled/O0/%.h.gch: %.h $(1)/flags $(HEADER_VERSIONS) | deps-quick
 	$$(call precompile,$(2))
-$(1)/precompiled/usual/%.h.gch: %.h $(1)/flags | deps-quick
+$(1)/precompiled/usual/%.h.gch: %.h $(1)/flags $(HEADER_VERSIONS) | deps-quick
 	$$(call precompile,$(2))
 -include $$(shell find $(1)/obj $(1)/joined $(1)/precompiled -name '*.d' 2>/dev/null)
 endef

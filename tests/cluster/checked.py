@@ -143,6 +143,8 @@ class LibraryWorker(Worker):
         if file.value < 0:
             return False
         written = library.skua_write(self.fs, file, input, ctypes.c_size_t(len(input)), ctypes.c_uint64(0))
+        if written != len(input):   # Closing may commit a part, so the checks could not tell what the file should hold.
+            self.wrong.append(f"{path.decode()}: a write has failed: {library.skua_error().decode()}")
         return library.skua_close(self.fs, file) == 0 and written == len(input)
 
 

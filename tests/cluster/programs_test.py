@@ -71,7 +71,7 @@ def no_library_inside_a_program_replaces_a_function_of_isa_l():
     def symbols(*arguments):
         return set(run("nm", "--format=just-symbols", *arguments).stdout.decode().split())
     isal = symbols("-D", "--defined-only", re.search(r"=> (\S*libisal\S*)", run("ldd", f"{BUILD}/skua").stdout.decode())[1])
-    called = symbols("--undefined-only", *glob.glob(f"{BUILD}/joined/*.o")) & isal
+    called = symbols("--undefined-only", *glob.glob(f"{BUILD}/joined/*.o"), *glob.glob(f"{BUILD}/obj/core/*/*.o")) & isal
     assert "gf_mul" in isal and "ec_encode_data" in called
     for path in [*glob.glob(f"{BUILD}/skua*"), f"{BUILD}/libskua.so.1"]:
         replaced = symbols("-D", "--defined-only", path) & isal | symbols("--defined-only", path) & called

@@ -42,6 +42,8 @@ MUTATIONS = [
     ("a dropped segment forgets votes", [("raft/log/segment_writer.cc", "state_ ? state_(group) : std::string()", "std::string()")], None),
     ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t, op)) return Skip{};", "case 2: if (!changesParent(t, op)) return unlockEntry(op.to_dir, op.to_name);")], None),
     ("two directory moves at once", [("cdc/state.cc", "if (moveHolder(r) != id) {", "if (false) {")], "cdc_test:CoordinatorTest.DirectoriesAreMovedOneAtATime"),
+    ("a late lock is used", [("cdc/state.cc", "flight->second.locking && isLate(id, now.age)", "false && isLate(id, now.age)")], "cdc_test:CoordinatorTest.ARenameThatLocksANameLate*"),
+    ("a recovered transaction turns back", [("cdc/state.cc", "!isFromBeforeRecovery(r, id)", "(isFromBeforeRecovery(r, id) || true)")], "cdc_test:CoordinatorTest.*IsNeverLate"),
     ("erase while the reservation lives", [("shard/content/contents_blocks.cc", "reservations::isToCome(counters, b.reservation) || Reservations::has(r.rows, {b.reservation})", "reservations::isToCome(counters, b.reservation)")], "shard_content_test:ShardContent.FateIsKeepWhileTheReservationLives"),
     ("replace without checking the old id", [(BLOCKS, "if (old.id != op.old_id) return Error(Code::Conflict, \"another block stands there by now\");", "")], None),
     ("erase before replace", [(BLOCKS, "if (old.service.value != 0) replaced.push_back(old);", "replaced.push_back(op.block);")], None),
@@ -78,15 +80,16 @@ MUTATIONS = [
 LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
 VOLUMES = {name for name, _, _ in MUTATIONS[-6:]}      # unit tests are made for these, so the simulator is not tried
+LATE = {"a late lock is used", "a recovered transaction turns back"}      # the same for these
 WITH_SNAPSHOTS = {name for name, _, _ in MUTATIONS[-13:-6]}     # their unit test is enough; others need `--snapshots`
 EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long",
-         "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES | VOLUMES | WITH_SNAPSHOTS
+         "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES | VOLUMES | LATE | WITH_SNAPSHOTS
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
 # Only what has changed is compiled for each bug.
 ENV = dict(os.environ, JOIN_ALONE=" ".join({path for _, edits, _ in MUTATIONS for path, _, _ in edits if path.endswith(".cc")}))
 FROM_OUTSIDE = {NO_END, -signal.SIGINT, -signal.SIGKILL, -signal.SIGTERM}
-TREE = ("Makefile", "tests/tests.mk", "tools", "core", "raft", "registry", "shard", "cdc", "blocks", "client", "fuse", "s3", "tests/common", "tests/sim", "tests/unit")
+TREE = ("Makefile", "tests/tests.mk", "tools", "core", "raft", "registry", "shard", "cdc", "blocks", "client", "fuse", "s3", "tests/common", "tests/precompiled", "tests/sim", "tests/unit")
 
 
 def sh(command, limit_s=None):
@@ -147,7 +150,7 @@ def main():
         for path, text in texts.items():
             open(os.path.join(COPY, path), "w").write(text)
         found = None
-        if name not in VOLUMES and not (unit and name in WITH_SNAPSHOTS):
+        if name not in VOLUMES | LATE and not (unit and name in WITH_SNAPSHOTS):
             build("build/o/tests/skua-sim")
             found = simulate(["--snapshots"] if name in WITH_SNAPSHOTS else [])
         if not found and unit:

@@ -6,6 +6,7 @@ import os
 import sys
 import tempfile
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 import check
@@ -47,6 +48,13 @@ def a_part_that_fails_or_is_skipped_stops_no_other_and_runs_again():
         passed, ran, said = checked(root, broken="false", skipped="echo skip it: why", fine="true")
         assert (passed, ran) == (False, ["broken", "skipped", "fine"]) and "build/check/broken.log" in said, said
         assert checked(root, broken="true", skipped="true", fine="true")[:2] == (True, ["broken", "skipped"])
+
+
+@promise
+def variables_of_make_cannot_narrow_a_check_and_skipped_tests_are_shown():
+    with repository() as root, mock.patch.dict(os.environ, SUITES="unit"):
+        passed, _, said = checked(root, part='test -z "$SUITES" && echo "ok one" && echo "    skip other: why"')
+        assert passed and "1 checks, 1 skipped" in said, said
 
 
 @promise

@@ -134,6 +134,8 @@ Task<Result<Traits>> Copier::traitsOf(Job job) {
     co_return Traits{job.attributes, std::move(xattrs)};
 }
 
+// The coroutines for each kind of file are noinline. Otherwise clang makes all their frames a part of this one, which is then too
+// large for the allocator's cache.
 Task<> Copier::file(Job job) {
     struct stat st;
     if (options_.update && !job.toSkua() && (S_ISREG(job.attributes.mode) ? stat : lstat)(job.target.c_str(), &st) == 0)

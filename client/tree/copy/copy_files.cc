@@ -22,7 +22,7 @@ std::string temporaryFor(const std::string& local) {
 
 } // namespace
 
-Task<Result<>> Copier::fileOut(Job job) {
+[[gnu::noinline]] Task<Result<>> Copier::fileOut(Job job) {
     if (job.target == "-") co_return co_await streamOut(job);
     if (!S_ISREG(job.attributes.mode)) co_return co_await otherOut(job);
     struct stat there;

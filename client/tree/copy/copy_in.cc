@@ -42,7 +42,7 @@ Task<Result<Traits>> Copier::traitsInSkua(Job job) {
     co_return traits;
 }
 
-Task<Result<InodeId>> Copier::regularIn(Job job) {
+[[gnu::noinline]] Task<Result<InodeId>> Copier::regularIn(Job job) {
     std::unique_ptr<FileReader> reader;
     if (job.fromSkua()) {
         CO_TRY_AT(job.source, reader, co_await fs_.open(job.attributes.inode));
@@ -83,7 +83,7 @@ Task<Result<InodeId>> Copier::regularIn(Job job) {
 }
 
 // One that is in the way is replaced.
-Task<Result<InodeId>> Copier::otherIn(Job job) {
+[[gnu::noinline]] Task<Result<InodeId>> Copier::otherIn(Job job) {
     std::string text;
     if (S_ISSOCK(job.attributes.mode) && !job.fromSkua())
         co_return Error(Code::NotSupported, job.source + " is a socket, which cannot be copied");
