@@ -103,36 +103,39 @@ LIB_registry := $(filter-out $(LIB_map),$(call sources,registry))
 # It brings RocksDB, which the mount, the gateway and libskua do without.
 LIB_store  := $(call sources,core/store)
 LIB_core   := $(filter-out $(LIB_store),$(call sources,core))
-# These parts of commands and of administration handle every row of a cluster or a listing, or they measure. They are optimised.
+# The parts of `skua` that handle every row of a cluster, a listing or a mirror, or that measure. They are optimised.
 LIB_bulk   := $(addprefix client/admin/,backup_file.cc fsck_join.cc sorted_records.cc) \
-    $(addprefix client/cli/,bench/bench_io_run.cc bench/bench_meta.cc command.cc files/find.cc files/ls.cc)
+    $(addprefix client/cli/,bench/bench_io_run.cc bench/bench_meta.cc command.cc files/find.cc files/ls.cc) \
+    $(addprefix client/tree/snapshots/,file_copies.cc images.cc mirror.cc restore.cc tree_sync.cc)
 LIB_cli    := $(filter-out $(LIB_bulk),$(call sources,client/cli))
-LIB_admin  := $(filter-out $(LIB_bulk),$(call sources,client/admin client/mounts))
+LIB_mounts := $(call sources,client/mounts)
+LIB_keys   := $(addprefix client/admin/,calls.cc keys.cc lookup.cc)
+LIB_admin  := $(filter-out $(LIB_bulk) $(LIB_keys),$(call sources,client/admin))
 LIB_api    := $(call sources,client/api)
-LIB_client := $(filter-out $(LIB_bulk) $(LIB_cli) $(LIB_admin) $(LIB_api),$(call sources,client))
+LIB_client := $(filter-out $(foreach l,bulk cli mounts keys admin api,$(LIB_$(l))),$(call sources,client))
 LIB_s3protocol := $(call sources,s3/protocol)
 LIB_s3     := $(filter-out $(LIB_s3protocol),$(call sources,s3))
 LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
 LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
-PRODUCT := core store map raft registry shard cdc blocks client bulk admin cli fuse s3protocol s3
+PRODUCT := core store map raft registry shard cdc blocks client bulk admin keys mounts cli fuse s3protocol s3
 LIBRARIES := $(PRODUCT) api sim scale
-UNOPTIMISED := admin cli
+UNOPTIMISED := admin keys mounts cli
 
 $(foreach l,core store s3protocol,$(eval HEADER_$(l) := tools/precompiled/core.h))
 $(foreach l,map raft registry cdc blocks,$(eval HEADER_$(l) := tools/precompiled/server.h))
 $(foreach l,client bulk api fuse s3,$(eval HEADER_$(l) := tools/precompiled/client.h))
-$(foreach l,admin cli,$(eval HEADER_$(l) := tools/precompiled/commands.h))
+$(foreach l,$(UNOPTIMISED),$(eval HEADER_$(l) := tools/precompiled/commands.h))
 $(foreach l,sim scale,$(eval HEADER_$(l) := tests/precompiled/simulator.h))
 HEADER_shard := tools/precompiled/shard.h
 
 PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse skua-s3
-USES_skua          := cli admin bulk client map store core
+USES_skua          := cli admin keys mounts bulk client map store core
 USES_skua-registry := registry raft map store core
 USES_skua-cdc      := cdc raft map store core
 USES_skua-shard    := shard raft map store core
 USES_skua-blocks   := blocks map store core
-USES_skua-fuse     := fuse admin client map core
-USES_skua-s3       := s3 s3protocol admin client map core
+USES_skua-fuse     := fuse mounts client map core
+USES_skua-s3       := s3 s3protocol keys client map core
 MAIN_skua          := client/cli/main.cc
 MAIN_skua-registry := registry/main.cc
 MAIN_skua-cdc      := cdc/main.cc

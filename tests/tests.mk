@@ -55,14 +55,15 @@ $(UNIT_TESTS): | $(PRODUCT_LIBRARY)
 	$(call linkTest,$(WITH_PRODUCT) -lcpp-httplib -lgtest -lgtest_main)
 $(TEST_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o | $(PRODUCT_LIBRARY)
 	$(call linkTest,$(WITH_PRODUCT))
-SERVERS_AND_CLIENT := client blocks shard cdc registry raft map store core
+COMMANDS := bulk admin mounts cli # The mirror is among them.
+SERVERS_AND_CLIENT := keys client blocks shard cdc registry raft map store core
 $(MEASURING_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o $(call linked,$(SERVERS_AND_CLIENT))
 	$(call linkTest)
 # It runs a tenth faster with its libraries inside.
 $(SIM): private TEST_LIBS = $(call programLibs,)
-$(SIM): $(call linked,sim $(SERVERS_AND_CLIENT) admin bulk) Makefile
+$(SIM): $(call linked,sim $(SERVERS_AND_CLIENT) $(COMMANDS)) Makefile
 	$(call linkTest)
-$(SCALE): $(call linked,scale $(SERVERS_AND_CLIENT) admin bulk)
+$(SCALE): $(call linked,scale $(SERVERS_AND_CLIENT))
 	$(call linkTest)
 
 # Fuzz targets are a flavour of their own: everything they link is instrumented.
