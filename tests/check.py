@@ -16,15 +16,16 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 CHOICES = {"SUITES", "O", "BUILD", "SAN", "CXX", "LINK", "CROSS", "JOIN", "EXTRA", "PARTS"}
-# Between them, these use every program and every kind of thread.
-SANITIZED_CLUSTER_TESTS = "cluster/(data|cp|tls|shard_loops|s3|snapshots)_test|posix/semantics_test"
+# Between them, these use every program. With a sanitizer, a test takes about seven times the processor time.
+SANITIZED_CLUSTER_TESTS = "|".join(("cluster/cp_test", "a_tree_copied_in_and_out", "two_lost_disks_of_eight", "an_object_is_a_file_on_the_mount",
+                                    "a_client_may_demand_it_alone", "full_disks_cost_no_snapshot"))
 
 
 def sanitized(sanitizers, *options):
     """The commands that run the unit tests and some cluster tests. The build is not optimised, and takes half the time so."""
     build = "build/quick-" + sanitizers.replace(",", "-")
     return [f"make BUILD=quick SAN={sanitizers} test-binaries",
-            f"tests/run.py --build {build} --sanitized {' '.join(options)} --suites unit,cluster,posix"
+            f"tests/run.py --build {build} --sanitized {' '.join(options)} --suites unit,cluster"
             f" --only '^\\w+$|{SANITIZED_CLUSTER_TESTS}'"]
 
 

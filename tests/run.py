@@ -9,9 +9,9 @@ BUILD/tests/times.tsv gets the seconds and the processor seconds of each program
 Tests with real processes wait for most of their time, and the other suites compute. So both kinds run side by side, and each
 promise of a Python test is a job of its own. With --long, one suite runs after the other, file by file.
 """
-import argparse, collections, concurrent.futures, glob, json, os, random, re, subprocess, sys, tempfile, threading, time
+import argparse, collections, concurrent.futures, glob, json, os, random, re, signal, subprocess, sys, tempfile, threading, time
 
-from time_limit import run_limited
+from time_limit import interrupt_all, run_limited
 
 parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
@@ -121,11 +121,28 @@ def tell(suite, out):
             print("    " + line, flush=True)
 
 
+interrupted = threading.Event()
+
+
+def interrupt(*_):
+    """No further test starts, and the running ones remove their clusters."""
+    interrupted.set()
+    interrupt_all()
+
+
+def run_and_tell(job):
+    if interrupted.is_set():
+        return
+    out = run(job.name, job.command, job.limit_s)
+    if not interrupted.is_set():
+        tell(job.suite, out)
+
+
 def run_all(jobs, at_once):
     """Tells of each job as it ends."""
     with concurrent.futures.ThreadPoolExecutor(at_once) as pool:
         # Not raised in a thread that nobody asks: a program that was not counted would look like one that passed.
-        for done in [pool.submit(lambda j=j: tell(j.suite, run(j.name, j.command, j.limit_s))) for j in jobs if re.search(args.only, j.name)]:
+        for done in [pool.submit(run_and_tell, j) for j in jobs if re.search(args.only, j.name)]:
             done.result()
 
 
@@ -162,6 +179,7 @@ def write_times():
         f.writelines("%.1f\t%.1f\t%.0f\t%s\t%s\n" % row for row in sorted(times, reverse=True))
 
 
+signal.signal(signal.SIGINT, interrupt)
 started = time.monotonic()
 if args.long:
     for suite in chosen:
@@ -172,6 +190,8 @@ else:
                      lanes.submit(run_all, jobs_of("unit"), cores),
                      lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 4 * cores)]:
             lane.result()
+if interrupted.is_set():
+    sys.exit("interrupted")
 for path in sorted(glob.glob(races.name + "/*")) if args.threads else ():
     report = Outcome("ThreadSanitizer's report of " + os.path.basename(path))
     with open(path, errors="replace") as f:

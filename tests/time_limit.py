@@ -5,6 +5,7 @@ import signal
 import subprocess
 
 TIMED_OUT = -1
+running = set()
 
 
 def run_limited(command, env, limit_s, grace_s=120):
@@ -14,7 +15,9 @@ def run_limited(command, env, limit_s, grace_s=120):
     for that, and is then killed with its process group. In both cases the code is TIMED_OUT."""
     process = subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                                start_new_session=True)
-    with process.stdout:
+    running.add(process)
+    with process.stdout, contextlib.ExitStack() as at_end:
+        at_end.callback(running.discard, process)
         ended, output = output_within(process, limit_s)
         if ended:
             return process.returncode, output
@@ -25,6 +28,12 @@ def run_limited(command, env, limit_s, grace_s=120):
         with contextlib.suppress(subprocess.TimeoutExpired):
             process.wait(grace_s)
     return TIMED_OUT, f"{output}\ntimed out after {limit_s} s"
+
+
+def interrupt_all():
+    """Passes Ctrl-C on to the running programs. They have sessions of their own, so the terminal does not reach them."""
+    for process in running.copy():
+        signal_group(process, signal.SIGINT)
 
 
 def output_within(process, seconds):
