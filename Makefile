@@ -59,6 +59,8 @@ LDFLAGS += -fuse-ld=lld-19
 else
 # g++ 12 warns of overlap where std::string copies into itself (GCC bugs 105329, 105651), and of the else inside EXPECT_*.
 CXXFLAGS += -Wno-maybe-uninitialized -Wno-missing-field-initializers -Wno-restrict -Wno-dangling-else
+# It also sees overruns in `std::string("a") + "b"`, wherever it happens to inline that. clang checks the bounds of arrays.
+CXXFLAGS += -Wno-array-bounds -Wno-stringop-overflow
 # It takes joined sources for headers, in which coroutines should not use local types.
 CXXFLAGS += -Wno-subobject-linkage
 endif

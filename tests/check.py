@@ -36,7 +36,7 @@ PARTS = {
     "thread": sanitized("thread", "--threads"),
     "g++": ["make CXX=g++ test-binaries", "tests/run.py --build build/release-gcc --suites unit",
             "tests/sim/same_story.py build/release build/release-gcc 16"],
-    "upgrade": ["make all", "tests/upgrade/rolling_test.py the_previous_release_is_upgraded_server_by_server_and_back_while_clients_of_both_work"],
+    "upgrade": ["make all", "python3 tests/upgrade/rolling_test.py the_previous_release_is_upgraded_server_by_server_and_back_while_clients_of_both_work"],
 }
 
 

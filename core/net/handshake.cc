@@ -164,7 +164,7 @@ std::string explain(Refusal refusal) {
         case Refusal::kExpired: return "has expired";
         case Refusal::kUnnamed: return "is not a named key, which this cluster demands; `skua admin key add` makes one";
         case Refusal::kRetired: return "comes from a cluster key that is retired";
-        case Refusal::kSuspended: return std::string(kIsSuspended).append(" until an administrator runs `skua admin key resume`");
+        case Refusal::kSuspended: return std::string(kIsSuspended) + " until an administrator runs `skua admin key resume`";
         case Refusal::kUnknownYet: return "cannot be checked until this server has reached the registry";
         case Refusal::kNoSuchGeneration: return "comes from a newer cluster key than this server has";
     }

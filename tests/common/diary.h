@@ -116,7 +116,9 @@ private:
         return paths.empty() ? top_ : top_ + paths[random_.below(paths.size())];
     }
     std::string anyName(const Tree& tree) {
-        return tree.size() > kMostNames ? anyOf(tree, "fl") : anyOf(tree, "d") + "/" + static_cast<char>('a' + random_.below(4));
+        if (tree.size() > kMostNames) return anyOf(tree, "fl");
+        const std::string dir = anyOf(tree, "d"); // Compilers differ in the order in which they evaluate operands.
+        return dir + "/" + static_cast<char>('a' + random_.below(4));
     }
     std::string anyBytes(u64 most) {
         std::string bytes(random_.below(most), '\0');
