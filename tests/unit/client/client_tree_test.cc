@@ -77,8 +77,8 @@ TEST(WideTree, ModesOfAllAreChangedAndLinksAreLeftAlone) {
     ASSERT_TRUE(w.run(w.fs.symlink("f1", "/link", {})));
     client::Walk walk;
     ASSERT_TRUE(w.run(client::changeModes(w.fs, "/", walk, [](u32) { return 0600u; })));
-    for (const client::Listed& e : *w.run(w.fs.list("/")))
-        EXPECT_EQ(e.attributes->mode & 0777, e.inode.isFile() ? 0600u : 0777u) << e.name;
+    const auto listed = *w.run(w.fs.list("/"));
+    for (const client::Listed& e : listed) EXPECT_EQ(e.attributes->mode & 0777, e.inode.isFile() ? 0600u : 0777u) << e.name;
 }
 
 TEST(Undelete, BringsBackTheNewestOfEachNameAlsoOfMoreThanOnePage) {

@@ -170,7 +170,8 @@ TEST(Content, IsReadAsLongAsTheKernelWasToldThatItIs) {
     ASSERT_TRUE(w.run(w.mount.vfs.attributes.refresh(node)));
     EXPECT_EQ(w.mount.vfs.attributes.statOf(*node).st_size, 25'000);
     std::string got;
-    for (const Buffer& b : *w.run(node->content->read(0, 25'000))) got += b.view();
+    const auto buffers = *w.run(node->content->read(0, 25'000));
+    for (const Buffer& b : buffers) got += b.view();
     EXPECT_TRUE(got == before + more) << got.size();
     (void)w.run(w.mount.vfs.commits.closed(node, false));
 }

@@ -39,8 +39,8 @@ TEST_P(RandomHistory, SnapshotsStayAsTheyWereAndLeaveNothingBehind) {
         if (round % 4 == 0) compareAll();
     }
     for (const auto& [name, _] : taken) EXPECT_EQ(w.remove(name), Code::Ok);
-    for (const client::Listed& one : w.run(w.fs.list("/v")).value())
-        EXPECT_TRUE(w.run(client::removeTree(w.fs, "/v/" + one.name)));
+    const auto listed = w.run(w.fs.list("/v")).value();
+    for (const client::Listed& one : listed) EXPECT_TRUE(w.run(client::removeTree(w.fs, "/v/" + one.name)));
     w.passDays();
     EXPECT_EQ(w.problems(), kNone);
     EXPECT_EQ(w.rowsIn<shard::SavedRows>() + w.rowsIn<shard::KeptContents>() + w.rowsIn<shard::AnySnapshots>(), 0u);
@@ -270,7 +270,8 @@ TEST_F(Snapshots, ADiffNamesWhatWasAddedRemovedRenamedAndModified) {
     const client::Changes changes = w.run(client::changesBetween(w.client, w.volume, from, to)).value();
     const client::SnapshotTree before(w.client, w.volume, from), after(w.client, w.volume, to);
     std::string told;
-    for (const client::ChangedPath& one : w.run(client::pathsOfChanges(before, after, changes)).value())
+    const auto paths = w.run(client::pathsOfChanges(before, after, changes)).value();
+    for (const client::ChangedPath& one : paths)
         told += fmt::format("{}{}{} ", "+->M"[static_cast<int>(one.kind)], one.old_path, one.path);
     EXPECT_EQ(told, "+/d >/moved/d/there M/edited -/removed ");
     EXPECT_EQ(changes.editedIn(changes.inodes.at(w.run(w.fs.stat("/v/edited")).value().inode)).value().bytes(), kPage);
