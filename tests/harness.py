@@ -14,7 +14,7 @@ with main(together=True).
 Nothing sleeps for a fixed time: wait_for(condition, seconds) polls. Every time limit goes through limit(), so that a slow or busy
 machine fails no test of `make test`.
 """
-import contextlib, copy, json, os, shutil, signal, subprocess, sys, tempfile, time, traceback
+import contextlib, copy, ctypes, functools, json, os, shutil, signal, subprocess, sys, tempfile, time, traceback
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ.get("SKUA_BUILD") or os.path.join(ROOT, "build/release")
@@ -115,6 +115,23 @@ def run(*command, input=None, check=True, timeout=120, cwd=None, env=None):
         raise AssertionError(f"{' '.join(map(str, command))} ended {done.returncode}\n{done.stdout.decode(errors='replace')[-2000:]}"
                              f"\n{done.stderr.decode(errors='replace')[-3000:]}")
     return done
+
+
+@functools.cache
+def _libcrypto():
+    library = ctypes.CDLL("libcrypto.so.3")
+    library.EVP_CIPHER_CTX_new.restype = library.EVP_aes_128_ctr.restype = ctypes.c_void_p
+    return library
+
+
+def random_bytes(rng, size):
+    """Like rng.randbytes(size), but several times as fast for megabytes: it is the AES key stream of a key from `rng`."""
+    crypto, data = _libcrypto(), ctypes.create_string_buffer(size)
+    context = ctypes.c_void_p(crypto.EVP_CIPHER_CTX_new())
+    assert crypto.EVP_EncryptInit_ex(context, ctypes.c_void_p(crypto.EVP_aes_128_ctr()), None, rng.randbytes(16), bytes(16))
+    assert crypto.EVP_EncryptUpdate(context, data, ctypes.byref(ctypes.c_int()), data, size)
+    crypto.EVP_CIPHER_CTX_free(context)
+    return data.raw
 
 
 def can_mount():

@@ -2,10 +2,10 @@
 import os, random, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, require_mount
+from harness import Cluster, random_bytes, require_mount
 
 MIB = 1 << 20
-BYTES = random.Random(1).randbytes(16 * MIB)
+BYTES = random_bytes(random.Random(1), 16 * MIB)
 AWAY = (1, 3, 4, 6, 7)  # of 8, with 4 + 2: nothing can be read or written
 
 

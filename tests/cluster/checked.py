@@ -9,7 +9,7 @@ what was acknowledged is read back at once, too. Editor does the same by editing
 """
 import contextlib, ctypes, functools, os, random, shutil, subprocess, tempfile, threading, time
 
-from harness import BUILD, LONG, SANITIZED, wait_for
+from harness import BUILD, LONG, SANITIZED, random_bytes, wait_for
 
 CLIENTS = 16
 PAUSE = 0.0 if LONG else 0.5    # most faults last as long as a timer, and clients that never pause would take all processors meanwhile
@@ -76,7 +76,7 @@ class Worker(threading.Thread):
         old = self.known.get(name, {None})
         what = self.rng.random()
         if what < 0.6:
-            data = self.rng.randbytes(self.rng.choice([10, 4096, 70_000, 200_000, 1_500_000]))
+            data = random_bytes(self.rng, self.rng.choice([10, 4096, 70_000, 200_000, 1_500_000]))
             fine = self.timed("put", f"{self.dir}/{name}", input=data)
             self.known[name] = {data} if fine else old | {data}
         elif what < 0.8:
@@ -162,7 +162,7 @@ class Editor(Worker):
         what, started = self.rng.random(), time.monotonic()
         try:
             if old is None:
-                new = self.rng.randbytes(self.rng.choice([5000, 70_000, 300_000, 3_000_000]))
+                new = random_bytes(self.rng, self.rng.choice([5000, 70_000, 300_000, 3_000_000]))
                 store(path, 0, new)
             elif what < 0.1:
                 new = None
@@ -171,7 +171,7 @@ class Editor(Worker):
                 new = old[:self.rng.randrange(len(old) + 1)]
                 store(path, len(new), b"", cut=True)
             else:
-                at, some = self.rng.randrange(len(old) + 1), self.rng.randbytes(self.rng.choice([10, 5000, 100_000]))
+                at, some = self.rng.randrange(len(old) + 1), random_bytes(self.rng, self.rng.choice([10, 5000, 100_000]))
                 new = old[:at] + some + old[at + len(some):]
                 store(path, at, some)
             self.known[name] = {new}

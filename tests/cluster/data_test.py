@@ -3,13 +3,13 @@
 import hashlib, os, random, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, wait_for
+from harness import Cluster, main, promise, random_bytes, wait_for
 
 SIZES = [0, 1, 4095, 4096, 4097, 65536, 65537, 256 * 1024, 256 * 1024 + 1, 1 << 20, (1 << 20) + 5, (16 << 20) - 1, 16 << 20, (16 << 20) + 1, 40 << 20]
 
 
 def some_bytes(size, seed):
-    return random.Random(seed).randbytes(size)
+    return random_bytes(random.Random(seed), size)
 
 
 def put_all(c, where):

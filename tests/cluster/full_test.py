@@ -3,12 +3,12 @@
 import errno, json, os, random, signal, sqlite3, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, limit, main, promise, slow, wait_for
+from harness import Cluster, limit, main, promise, random_bytes, slow, wait_for
 
 SMALL = ["--set", "capacity=134217728"]  # the least that a disk may have
 NEVER_DEAD = ["--set", "dead_after=1h"]  # so that a missing disk is still only missing when a slow machine gets to ask
 MIB = 1 << 20
-BYTES = random.Random(1).randbytes(16 * MIB)
+BYTES = random_bytes(random.Random(1), 16 * MIB)
 
 
 def store(path, bytes=BYTES):

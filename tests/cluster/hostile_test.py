@@ -3,7 +3,7 @@
 import os, random, shutil, socket, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, limit, main, promise, run, slow, wait_for
+from harness import Cluster, limit, main, promise, random_bytes, run, slow, wait_for
 
 
 def addresses(c):
@@ -100,7 +100,7 @@ def a_full_cluster_says_no_space_and_still_reads_and_deletes():
         c.skua("put", "/kept", input=b"k" * 100_000)
         full = None
         for i in range(80):
-            done = c.skua("put", f"/fill{i}", input=random.Random(i).randbytes(32 << 20), check=False, timeout=120)
+            done = c.skua("put", f"/fill{i}", input=random_bytes(random.Random(i), 32 << 20), check=False, timeout=120)
             if done.returncode != 0:
                 full = done
                 break

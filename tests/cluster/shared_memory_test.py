@@ -3,9 +3,9 @@
 import os, random, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import OWN_PROC, Cluster, Skip, driver, main, promise, run
+from harness import OWN_PROC, Cluster, Skip, driver, main, promise, random_bytes, run
 
-DATA = random.Random(1).randbytes(100 << 20)
+DATA = random_bytes(random.Random(1), 100 << 20)
 
 
 def shared_kib(pid):

@@ -4,10 +4,10 @@ import concurrent.futures, contextlib, glob, os, random, re, signal, subprocess,
 from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, driver, limit, main, promise, run, wait_for
+from harness import Cluster, Skip, driver, limit, main, promise, random_bytes, run, wait_for
 
 MIB = 1 << 20
-DATA = random.Random(1).randbytes(21 * MIB + 12345)     # more than one span
+DATA = random_bytes(random.Random(1), 21 * MIB + 12345)     # more than one span
 
 
 @contextlib.contextmanager

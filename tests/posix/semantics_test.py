@@ -3,7 +3,7 @@
 import errno, hashlib, mmap, os, random, signal, subprocess, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, limit, main, promise, require_mount, run, wait_for
+from harness import Cluster, limit, main, promise, random_bytes, require_mount, run, wait_for
 
 cluster = None
 
@@ -236,7 +236,7 @@ def large_files_may_be_written_in_any_order():
     with open(f"{d}/f", "w+b") as f:
         model = bytearray(size)
         for at in range(0, size, 1 << 20):
-            block = r.randbytes(1 << 20)
+            block = random_bytes(r, 1 << 20)
             f.write(block)
             model[at:at + (1 << 20)] = block
         for _ in range(200):                            # what was sent already is changed
@@ -264,7 +264,7 @@ def more_than_fits_in_memory_is_kept_on_disk_until_it_is_committed():
         model = bytearray(size)
         with open(path, "w+b") as f:
             for at in list(range(0, size, 1 << 20))[::-1]:     # backwards, so that nothing can be sent
-                block = r.randbytes(1 << 20)
+                block = random_bytes(r, 1 << 20)
                 f.seek(at)
                 f.write(block)
                 model[at:at + (1 << 20)] = block
@@ -285,7 +285,7 @@ def what_was_sent_and_let_go_of_is_read_back_and_changed():
             model = bytearray(size)
             with os.fdopen(os.open(path, os.O_CREAT | os.O_RDWR), "w+b") as f:
                 for at in range(0, size, 1 << 20):
-                    block = r.randbytes(1 << 20)
+                    block = random_bytes(r, 1 << 20)
                     f.write(block)
                     model[at:at + (1 << 20)] = block
                 f.flush()

@@ -186,7 +186,8 @@ void Host::end(const char* why) {
     });
 }
 
-void Host::later(u64 when, std::function<void(Host&)> what) {
+template <class Action>
+void Host::later(u64 when, Action what) {
     world_.at(when, [self = weak_from_this(), what = std::move(what)]() mutable {
         auto host = self.lock();
         if (!host || host->dead_) return;
@@ -231,8 +232,11 @@ void Host::carryOut() {
             (void)host.settle();
         });
     if (server_->wantsTurn()) soon();
-    machine_.cluster.witness.look(world_, *server_, seen_);
-    machine_.cluster.promises.look(world_, *server_, machine_.store, clock_.now(), promised_);
+    for (const auto& [id, applied] : server_->appliedIndexes()) {
+        const raft::Group* group = server_->group(id);
+        if (group) machine_.cluster.witness.look(world_, id, *group, applied, seen_[id]);
+        machine_.cluster.promises.look(world_, id, group, machine_.store, clock_.now(), promised_[id]);
+    }
     for (const auto& f : due.frames) post(f);
     if (due.flush_rows != 0) flushFor(due.flush_rows);
     for (const u64 token : due.lost) {
@@ -448,8 +452,7 @@ Task<> Host::tell(GroupId group, std::string address, std::string body, u64 toke
 
 // These three as raft/process/shell.cc has them.
 void Host::noteLeads() {
-    std::size_t leads = 0;
-    for (const auto& [group, _] : server_->appliedIndexes()) leads += server_->leads(group);
+    const std::size_t leads = server_->ledGroups();
     if (std::exchange(leads_, leads) != leads) leadsChanged_.pulse();
 }
 

@@ -91,7 +91,8 @@ private:
         std::vector<raft::RecordToWrite> entries;
     };
     // Then, if it lives and is not stopped.
-    void later(u64 when, std::function<void(Host&)> what);
+    template <class Action>
+    void later(u64 when, Action what);
     raft::Moment now() { return {clock_.now(), clock_.wall()}; }
     void soon(); // the turn's end, a little later
     std::unique_ptr<raft::Server> makeServer();
@@ -126,7 +127,7 @@ private:
     raft::Effects effects_;
     std::map<u64, Answer> answers_;
     std::map<GroupId, Index> seen_, compared_; // by the witness
-    Promises::Seen promised_;
+    std::map<GroupId, Promises::Seen> promised_;
     raft::LogCut cut_;
     std::deque<Writing> writing_;
     u64 lastWrote_ = 0;

@@ -5,6 +5,16 @@
 
 namespace skua::sim {
 
+namespace {
+
+std::size_t withoutPadding(std::string_view pages) {
+    static constexpr char kZeros[64]{};
+    while (pages.ends_with(std::string_view(kZeros, sizeof kZeros))) pages.remove_suffix(sizeof kZeros);
+    return pages.find_last_not_of('\0') + 1;
+}
+
+} // namespace
+
 std::string LogDisk::recover(u64 log, u64 segment_bytes, raft::SegmentWriter::State state,
                              const std::function<void(const raft::Record&)>& visit) {
     std::vector<raft::SegmentBytes> segments;
@@ -52,7 +62,7 @@ void LogDisk::landed() {
     const UnderWay u = std::move(underWay_.front());
     underWay_.pop_front();
     put(u.laid, 0, u.laid.pages.size());
-    there_.push_back({u.laid.number, u.laid.segment, u.laid.at, u.laid.pages.find_last_not_of('\0') + 1});
+    there_.push_back({u.laid.number, u.laid.segment, u.laid.at, withoutPadding(u.laid.pages)});
     synced_ = u.synced;
     writer_->finished(u.laid.number);
     if (u.mark) writer_->marked(u.synced);

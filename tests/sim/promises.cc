@@ -75,44 +75,36 @@ void Promises::leads(World& world, const raft::Group& group, u32 id) {
                                group.term().value, index.value, before->first.second));
 }
 
-void Promises::look(World& world, const raft::Server& server, u64 store, Monotonic now, Seen& seen) {
-    for (const auto& [group_id, _] : server.appliedIndexes()) {
-        const raft::Group* group = server.group(group_id);
-        if (group) {
-            const std::pair has{group->committed(), group->applied()};
-            auto& had = seen.had[group_id];
-            if (has.first < had.first || has.second < had.second)
-                world.fail(fmt::format("group {} goes back: committed={} applied={}, and had {} and {}", group_id.value,
-                                       has.first.value, has.second.value, had.first.value, had.second.value));
-            had = has;
-        }
-        if (!group || !group->leads()) {
-            seen.led.erase(group_id);
-            continue;
-        }
-        const u32 id = group_id.value;
-        const OfTerm of_term{id, group->term().value};
-        auto [leader, fresh] = leaders_.emplace(of_term, store);
-        if (leader->second != store) world.fail(fmt::format("group {} has two leaders in term {}", id, of_term.second));
-        if (fresh) leads(world, *group, id);
-        const Index committed = group->committed();
-        const raft::GroupLog& log = group->log();
-        if (auto at = seen.led.find(group_id); at != seen.led.end() && at->second.term == group->term()) {
-            const Seen::Led& was = at->second;
-            if (committed > was.committed && !was.needed_rows && log.has(committed) && log.termAt(committed) != group->term())
-                world.fail(fmt::format("the leader of group {} in term {} commits entry {}, of an earlier term, by counting", id,
-                                       of_term.second, committed.value));
-        }
-        seen.led[group_id] = {group->term(), committed, group->needsRows()};
-        if (log.has(committed) && log.termAt(committed) == group->term()) {
-            committed_[of_term] = {committed, group->term()};
-            u64& ready = ready_[id];
-            ready = std::max(ready, of_term.second);
-        }
-        if (group->mayRead(now) && of_term.second < ready_[id])
-            world.fail(fmt::format("group {} may be read by a lease of term {}, and something was committed in term {}", id,
-                                   of_term.second, ready_[id]));
+// A leader is new, or has committed more.
+void Promises::advanced(World& world, const raft::Group& group, u32 id, u64 store, const std::optional<Seen::Led>& was) {
+    const OfTerm of_term{id, group.term().value};
+    const auto [leader, fresh] = leaders_.try_emplace(of_term, store);
+    if (leader->second != store) world.fail(fmt::format("group {} has two leaders in term {}", id, of_term.second));
+    if (fresh) leads(world, group, id);
+    const Index committed = group.committed();
+    if (!group.log().has(committed)) return;
+    if (group.log().termAt(committed) == group.term()) {
+        committed_[of_term] = {committed, group.term()};
+        ready_[id] = std::max(ready_[id], of_term.second);
+    } else if (was && was->term == group.term() && committed > was->committed && !was->needed_rows) {
+        world.fail(fmt::format("the leader of group {} in term {} commits entry {}, of an earlier term, by counting", id,
+                               of_term.second, committed.value));
     }
+}
+
+void Promises::look(World& world, GroupId id, const raft::Group* group, u64 store, Monotonic now, Seen& seen) {
+    if (group) {
+        const std::pair has{group->committed(), group->applied()}, had = std::exchange(seen.had, has);
+        if (has.first < had.first || has.second < had.second)
+            world.fail(fmt::format("group {} goes back: committed={} applied={}, and had {} and {}", id.value, has.first.value,
+                                   has.second.value, had.first.value, had.second.value));
+    }
+    if (!group || !group->leads()) return seen.led.reset();
+    const Seen::Led led{group->term(), group->committed(), group->needsRows()};
+    if (seen.led != led) advanced(world, *group, id.value, store, std::exchange(seen.led, led));
+    if (led.term.value < ready_[id.value] && group->mayRead(now))
+        world.fail(fmt::format("group {} may be read by a lease of term {}, and something was committed in term {}", id.value,
+                               led.term.value, ready_[id.value]));
 }
 
 } // namespace skua::sim

@@ -37,26 +37,28 @@ private:
 
 class Promises {
 public:
-    // Of one life of a process.
+    // Of one group, in one life of a process.
     struct Seen {
         struct Led {
             Term term;
             Index committed;
             bool needed_rows = false;
+            bool operator==(const Led&) const = default;
         };
-        std::map<GroupId, Led> led;
-        std::map<GroupId, std::pair<Index, Index>> had; // committed, applied
+        std::optional<Led> led;
+        std::pair<Index, Index> had; // committed, applied
     };
 
     // It leaves the process now.
     void sent(World& world, const raft::GroupMessage& m, const raft::Server& server, Disk& disk);
-    // After a turn.
-    void look(World& world, const raft::Server& server, u64 store, Monotonic now, Seen& seen);
+    // After a turn. `group` is null while the replica is closed.
+    void look(World& world, GroupId id, const raft::Group* group, u64 store, Monotonic now, Seen& seen);
 
 private:
     using OfTerm = std::pair<u32, u64>; // group, term
     void voted(World& world, const raft::GroupMessage& m, u64 store, u64 vote, Disk& disk);
     void leads(World& world, const raft::Group& group, u32 id);
+    void advanced(World& world, const raft::Group& group, u32 id, u64 store, const std::optional<Seen::Led>& was);
 
     std::map<std::tuple<u32, u64, u64>, u64> votes_;     // group, term, store -> the store it voted for
     std::map<OfTerm, u64> leaders_;                      // -> store

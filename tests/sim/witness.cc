@@ -144,21 +144,16 @@ std::unique_ptr<raft::StateMachine> watch(World& world, Witness& witness, GroupI
     return std::make_unique<Watched>(world, witness, group, store, std::move(machine), std::move(replaying), release);
 }
 
-void Witness::look(World& world, const raft::Server& server, std::map<GroupId, Index>& seen) {
-    for (const auto& [id, applied] : server.appliedIndexes()) {
-        const raft::Group* group = server.group(id);
-        if (!group) continue;
-        Index& from = seen[id];
-        Index& most = last[id.value];
-        for (; from < applied; from.value++) {
-            const Index i{from.value + 1};
-            if (!group->log().has(i)) continue; // of a snapshot, or not kept
-            auto [entry, _] = committed.emplace(std::pair(id.value, i.value), hashOf(*group->log().at(i).bytes));
-            if (entry->second != hashOf(*group->log().at(i).bytes))
-                world.fail(fmt::format("group {} has applied two entries at index {}", id.value, i.value));
-        }
-        most = std::max(most, applied);
+void Witness::look(World& world, GroupId id, const raft::Group& group, Index applied, Index& seen) {
+    if (applied <= seen) return;
+    for (; seen < applied; seen.value++) {
+        const Index i{seen.value + 1};
+        if (!group.log().has(i)) continue; // of a snapshot, or not kept
+        const u64 hash = hashOf(*group.log().at(i).bytes);
+        if (committed.try_emplace({id.value, i.value}, hash).first->second != hash)
+            world.fail(fmt::format("group {} has applied two entries at index {}", id.value, i.value));
     }
+    last[id.value] = std::max(last[id.value], applied);
 }
 
 void Witness::compare(World& world, const raft::Server& server, const store::Kv& kv, std::map<GroupId, Index>& seen) {

@@ -30,7 +30,7 @@ struct Witness {
     Spans* spans = nullptr;                            // told of what is applied, if disks are lost
 
     // After a turn: what was applied since `seen`.
-    void look(World& world, const raft::Server& server, std::map<GroupId, Index>& seen);
+    void look(World& world, GroupId id, const raft::Group& group, Index applied, Index& seen);
     // All rows of all groups, now; but for those that have not changed since `seen`.
     void compare(World& world, const raft::Server& server, const store::Kv& kv, std::map<GroupId, Index>& seen);
 };

@@ -1,5 +1,6 @@
 #include "tests/sim/world.h"
 
+#include <algorithm>
 #include <cstdio>
 #include <cstdlib>
 
@@ -10,31 +11,41 @@ constexpr std::size_t kLately = 50;
 }
 
 void World::at(u64 when, std::function<void()> what) {
-    events_.emplace(Key{std::max(when, now_), ++order_}, Event{std::move(what), nullptr, nullptr});
+    events_.push_back({{std::max(when, now_), ++order_}, std::move(what)});
+    std::ranges::push_heap(events_, std::greater(), &Event::key);
+}
+
+World::Key World::next() const {
+    return std::min(events_.empty() ? kNever : events_.front().key, timers_.empty() ? kNever : timers_.begin()->first);
+}
+
+void World::fireFirstTimer() {
+    const Armed first = timers_.extract(timers_.begin()).mapped();
+    if (first.clock->stopped_until_ <= now_) return first.clock->fire(*first.timer);
+    first.clock->where_[first.timer] = timers_.emplace(Key{first.clock->stopped_until_, ++order_}, first).first;
 }
 
 bool World::step() {
     ReadyQueue::drain();
-    if (events_.empty()) return false;
-    auto first = events_.begin();
-    now_ = first->first.first;
-    Event event = std::move(first->second);
-    events_.erase(first);
+    const Key first = next();
+    if (first == kNever) return false;
+    now_ = first.first;
     events++;
-    if (event.timer && event.clock->stopped_until_ > now_) {
-        const Key later{event.clock->stopped_until_, ++order_};
-        event.clock->where_[event.timer] = later;
-        events_.emplace(later, std::move(event));
-        return true;
+    std::function<void()> what; // What it has captured lives until the coroutines that it wakes have run.
+    if (events_.empty() || events_.front().key != first) {
+        fireFirstTimer();
+    } else {
+        std::ranges::pop_heap(events_, std::greater(), &Event::key);
+        what = std::move(events_.back().what);
+        events_.pop_back();
+        what();
     }
-    if (event.timer) event.clock->fire(*event.timer);
-    else event.what();
     ReadyQueue::drain();
     return true;
 }
 
 void World::runUntil(u64 when) {
-    while (!events_.empty() && events_.begin()->first.first <= when) step();
+    while (next().first <= when && step()) {}
     now_ = std::max(now_, when);
 }
 
@@ -85,14 +96,13 @@ void NodeClock::insert(Timer& t) {
     const u64 passed =
         static_cast<u64>((static_cast<__int128>(local) * 1'000'000 + 1'000'000 + rate_ppm_ - 1) / (1'000'000 + rate_ppm_));
     const World::Key key{std::max(from_ + passed, world_.now()), ++world_.order_};
-    world_.events_.emplace(key, World::Event{{}, &t, this});
-    where_[&t] = key;
+    where_[&t] = world_.timers_.emplace(key, World::Armed{&t, this}).first;
 }
 
 void NodeClock::remove(Timer& t) {
     auto found = where_.find(&t);
     if (found == where_.end()) return;
-    world_.events_.erase(found->second);
+    world_.timers_.erase(found->second);
     where_.erase(found);
 }
 

@@ -15,6 +15,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <unordered_map>
 #include <vector>
 #include "core/async/clock.h"
 #include "core/base/random.h"
@@ -80,12 +81,19 @@ public:
 
 private:
     friend class NodeClock;
+    using Key = std::pair<u64, u64>; // the time, and the order among equals
     struct Event {
+        Key key;
         std::function<void()> what;
+    };
+    struct Armed {
         Timer* timer = nullptr;
         class NodeClock* clock = nullptr;
     };
-    using Key = std::pair<u64, u64>;
+    using Timers = std::map<Key, Armed>;
+    static constexpr Key kNever{~u64{0}, 0};
+    Key next() const;
+    void fireFirstTimer();
     void line(std::string text);
     static inline World* current_ = nullptr;
 
@@ -95,7 +103,8 @@ private:
     u64 now_ = 0, order_ = 0, print_ = 14695981039346656037ull;
     u64 nights_ = 0; // all that are over, together
     std::optional<u64> night_;
-    std::map<Key, Event> events_;
+    std::vector<Event> events_; // a heap, with the earliest on top
+    Timers timers_;             // not in the heap, because most are disarmed before they fire
     std::deque<std::string> lately_;
 };
 
@@ -124,7 +133,7 @@ private:
     i64 wall_offset_;
     const u64 from_;
     u64 stopped_until_ = 0;
-    std::map<Timer*, World::Key> where_; // only looked up, never walked
+    std::unordered_map<Timer*, World::Timers::iterator> where_; // only looked up, never walked
 };
 
 inline constexpr u64 kBegin = 1'800'000'000 * kSecond; // of wall time

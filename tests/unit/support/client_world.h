@@ -16,6 +16,7 @@
 #include "registry/feeds.h"
 #include "shard/state.h"
 #include "tests/common/pure_cluster.h"
+#include "tests/unit/support/seeded_bytes.h"
 
 namespace skua::test {
 
@@ -145,15 +146,7 @@ public:
         EXPECT_TRUE(run(client.cluster.refresh()));
     }
 
-    static std::string bytes(u64 size, u64 seed = 7) {
-        std::string s(size, '\0');
-        Random r(seed);
-        for (u64 i = 0; i + 8 <= size; i += 8) {
-            const u64 v = r.next();
-            std::memcpy(s.data() + i, &v, 8);
-        }
-        return s;
-    }
+    static std::string bytes(u64 size, u64 seed = 7) { return seededBytes(size, seed); }
     Result<Attributes> put(const std::string& path, const std::string& data) {
         client::MemorySource source(data);
         return run(fs.putFile(path, {}, source));
