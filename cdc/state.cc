@@ -3,6 +3,7 @@
 #include <algorithm>
 #include "cdc/guard.h"
 #include "cdc/transaction.h"
+#include "cdc/veto.h"
 #include "core/base/probe.h"
 #include "core/net/rights.h"
 #include "core/wire/level.h"
@@ -15,9 +16,6 @@ namespace {
 constexpr u64 kMostLost = u64{1} << 32; // A recovery skips so many numbers.
 
 Meta metaOf(const store::Reader& r) { return Metas::get(r, {}).value_or(Meta{}); }
-
-// The shards may have done more steps of such a transaction than its row knows, so it must go the same way again.
-bool isFromBeforeRecovery(const store::Reader& r, TxnId id) { return metaOf(r).last_txn.value - id.value >= kMostLost; }
 
 template <class Op>
 constexpr bool kAsks = Among<Op, Pending, Check, ListSnapshots>;
@@ -315,8 +313,7 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
         return;
     }
     if (!row->started) return;
-    if (auto f = flights_.find(id); f != flights_.end())
-        if (row->step == f->second.step || (f->second.turns_back && row->step == f->second.step + 1)) return; // under way
+    if (auto f = flights_.find(id); f != flights_.end() && f->second.step == row->step) return; // under way
     if (now.age < row->not_before || snapshots_.holdsBack(id, *row)) {
         touch(id); // look again at the next tick
         return;
@@ -386,6 +383,27 @@ void Coordinator::lead(const store::Reader& r, raft::Time now, raft::Leader& lea
     for (TxnId id : now_due) drive(r, now, id, leader);
 }
 
+void Coordinator::heardOfStep(const store::Reader& r, raft::Time now, TxnId id, const Result<std::string>& reply,
+                              raft::Leader& leader) {
+    Flight& flight = flights_.at(id);
+    if (flight.late_lock) return leader.propose(net::encodeRequest(*flight.late_lock)); // The shard has the veto now.
+    StepDone done;
+    done.txn = id;
+    done.step = flight.step;
+    if (!reply) done.error = explainVeto(reply.error());
+    else if (reply->size() <= kMaxStepReply) done.reply.value = *reply; // A longer one is not ours, and does not decode.
+    if (reply && flight.locking && isLate(id, now.age)) {
+        const auto row = Txns::get(r, {id});
+        if (!row) return; // The rows cannot be read, so this replica stops leading.
+        if (const auto veto = vetoAfterLock(*row, done, now); veto && hasShard(r, veto->to)) {
+            PROBE("a transaction turns back, because it has locked a name late");
+            flight.late_lock = done;
+            return leader.call(groupOf(veto->to), net::encodeRequest(veto->step), track(id, flight.step));
+        }
+    }
+    leader.propose(net::encodeRequest(done));
+}
+
 void Coordinator::heard(const store::Reader& r, raft::Time now, u64 token, const Result<std::string>& reply,
                         raft::Leader& leader) {
     snapshots_.heard(r, token, reply, leader);
@@ -395,26 +413,7 @@ void Coordinator::heard(const store::Reader& r, raft::Time now, u64 token, const
     calls_.erase(call);
     auto flight = flights_.find(id);
     if (flight == flights_.end() || flight->second.step != step) return;
-    if (!flight->second.walking) {
-        StepDone done;
-        done.txn = id;
-        done.step = step;
-        if (reply && reply->size() > kMaxStepReply) done.reply.value = {}; // nothing of ours: does not decode
-        else if (reply) done.reply.value = *reply;
-        else done.error = reply.error();
-        leader.propose(net::encodeRequest(done));
-        if (reply && flight->second.locking && isLate(id, now.age) && !isFromBeforeRecovery(r, id)) {
-            // This entry looks like a shard's refusal of the next step, so replicas of every release apply it alike.
-            PROBE("a transaction turns back, because it has locked a name late");
-            flight->second.turns_back = true;
-            StepDone refused;
-            refused.txn = id;
-            refused.step = step + 1;
-            refused.error = Error(Code::Locked, "the servers were too slow to lock it, so nothing was changed; try again");
-            leader.propose(net::encodeRequest(refused));
-        }
-        return;
-    }
+    if (!flight->second.walking) return heardOfStep(r, now, id, reply, leader);
     WalkDone done;
     done.txn = id;
     done.step = step;

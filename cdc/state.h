@@ -6,7 +6,7 @@
 // answers what it answered before. The coordinator never gives a step up: it waits for the shard's answer.
 //
 // A name that is locked late may hold a file that was written after the client gave up. So the transaction turns back, and is
-// answered Locked, which a client that still waits takes as a reason to ask again.
+// answered Locked, which a client that still waits takes as a reason to ask again (cdc/veto.h).
 //
 //   request ─apply─► Txn row ─(earlier ones of its entries ended)─► phase 0, 1, 2 … ─► answer, row gone
 //                                    an error before the point of no return: … 2, 1, 0 backwards ─► error
@@ -61,14 +61,15 @@ private:
         InodeId at, avoid; // of a walk
         u32 depth = 0;
         bool walking = false;
-        bool locking = false;    // the step locks a name
-        bool turns_back = false; // the next step is refused already, and must not be sent
+        bool locking = false;                // the step locks a name
+        std::optional<StepDone> late_lock{}; // It is logged once a shard has the veto.
     };
     struct Call {
         TxnId txn;
         u32 step = 0;
     };
     void drive(const store::Reader& r, raft::Time now, TxnId id, raft::Leader& leader);
+    void heardOfStep(const store::Reader& r, raft::Time now, TxnId id, const Result<std::string>& reply, raft::Leader& leader);
     u64 track(TxnId id, u32 step);
     bool isLate(TxnId id, Age now) const;
     TxnId lowestUnfinished(const store::Reader& r);

@@ -20,7 +20,6 @@ import re
 import sys
 
 MOST_LINES = 1200  # of a unit: one that has changed is soon made again, and every processor has its share
-ALONE = set(os.environ.get("JOIN_ALONE", "").split())  # sources that will change often: each is a unit of its own
 NO_NAMES = set("sizeof static_assert alignas decltype requires operator const noexcept struct void bool int u8 u16 u32 u64".split())
 UNIT_TOKENS = re.compile(r"(?<![\w.])(?<!->)(?<!std::)[A-Za-z_]\w*")  # members are never names of an unnamed namespace
 DEFINED = re.compile(
@@ -101,7 +100,7 @@ def joined(files: list[str]) -> list[Unit]:
         code = blanked(text)
         names, words, lines = names_of(code), set(UNIT_TOKENS.findall(code)), text.count("\n")
         bare = bool(re.search(r"^#include (<linux/|.*-inl)|^#define (SPDLOG|XXH|OPENSSL|BOOST|FUSE)_", text, re.MULTILINE))
-        if bare or path in ALONE or "// Compiled alone.\n" in text:
+        if bare or "// Compiled alone.\n" in text:
             lines = MOST_LINES
         unit = next((u for u in units if u.takes(lines, names, words)), None)
         if unit is None:

@@ -5,9 +5,9 @@
 
 A line of the table: name, edits (file, text, what it becomes; the first place, however it is laid out), and where the simulator cannot be
 lucky enough a unit test that must fail instead: of the 16 that the project has promised to find (all but EXTRA) for two at most. If a text is
-not found the script says so: mend the table. One process at a time; SEEDS=n other than 500, FROM=n other than 1, KEEP=1 leaves
+not found the script says so: mend the table. SEEDS=n other than 500, FROM=n other than 1, KEEP=1 leaves
 build/mutations. Ends with a table of the seeds that found the bugs."""
-import os, re, shutil, signal, subprocess, sys, time
+import concurrent.futures, os, re, shutil, signal, subprocess, sys, time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 COPY = os.path.join(ROOT, "build/mutations")
@@ -42,8 +42,9 @@ MUTATIONS = [
     ("a dropped segment forgets votes", [("raft/log/segment_writer.cc", "state_ ? state_(group) : std::string()", "std::string()")], None),
     ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t, op)) return Skip{};", "case 2: if (!changesParent(t, op)) return unlockEntry(op.to_dir, op.to_name);")], None),
     ("two directory moves at once", [("cdc/state.cc", "if (moveHolder(r) != id) {", "if (false) {")], "cdc_test:CoordinatorTest.DirectoriesAreMovedOneAtATime"),
-    ("a late lock is used", [("cdc/state.cc", "flight->second.locking && isLate(id, now.age)", "false && isLate(id, now.age)")], "cdc_test:CoordinatorTest.ARenameThatLocksANameLate*"),
-    ("a recovered transaction turns back", [("cdc/state.cc", "!isFromBeforeRecovery(r, id)", "(isFromBeforeRecovery(r, id) || true)")], "cdc_test:CoordinatorTest.*IsNeverLate"),
+    ("a late lock is used", [("cdc/state.cc", "flight.locking && isLate(id, now.age)", "false && isLate(id, now.age)")], "late_locks_test:*"),
+    ("a late lock is logged before its veto", [("cdc/state.cc", "flight.late_lock = done;", "flight.late_lock = done; leader.propose(net::encodeRequest(done));")],
+     "late_locks_test:*"),
     ("erase while the reservation lives", [("shard/content/contents_blocks.cc", "reservations::isToCome(counters, b.reservation) || Reservations::has(r.rows, {b.reservation})", "reservations::isToCome(counters, b.reservation)")], "shard_content_test:ShardContent.FateIsKeepWhileTheReservationLives"),
     ("replace without checking the old id", [(BLOCKS, "if (old.id != op.old_id) return Error(Code::Conflict, \"another block stands there by now\");", "")], None),
     ("erase before replace", [(BLOCKS, "if (old.service.value != 0) replaced.push_back(old);", "replaced.push_back(op.block);")], None),
@@ -80,21 +81,20 @@ MUTATIONS = [
 LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
 VOLUMES = {name for name, _, _ in MUTATIONS[-6:]}      # unit tests are made for these, so the simulator is not tried
-LATE = {"a late lock is used", "a recovered transaction turns back"}      # the same for these
+LATE = {"a late lock is used", "a late lock is logged before its veto"}      # the same for these
 WITH_SNAPSHOTS = {name for name, _, _ in MUTATIONS[-13:-6]}     # their unit test is enough; others need `--snapshots`
 EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long",
          "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES | VOLUMES | LATE | WITH_SNAPSHOTS
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
-# Only what has changed is compiled for each bug.
-ENV = dict(os.environ, JOIN_ALONE=" ".join({path for _, edits, _ in MUTATIONS for path, _, _ in edits if path.endswith(".cc")}))
+BUILD = "build/release"     # in the copy; with the usual name, ccache knows all that a bug does not change
 FROM_OUTSIDE = {NO_END, -signal.SIGINT, -signal.SIGKILL, -signal.SIGTERM}
 TREE = ("Makefile", "tests/tests.mk", "tools", "core", "raft", "registry", "shard", "cdc", "blocks", "client", "fuse", "s3", "tests/common", "tests/precompiled", "tests/sim", "tests/unit")
 
 
 def sh(command, limit_s=None):
     try:
-        done = subprocess.run(command, cwd=COPY, env=ENV, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", timeout=limit_s)
+        done = subprocess.run(command, cwd=COPY, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", timeout=limit_s)
         return done.returncode, done.stdout
     except subprocess.TimeoutExpired as e:
         text = e.stdout or b""
@@ -102,7 +102,7 @@ def sh(command, limit_s=None):
 
 
 def build(target):
-    code, output = sh([*os.environ.get("SLOT", "").split(), "nice", "make", "-s", "-j2", "O=build/o", target])
+    code, output = sh([*os.environ.get("SLOT", "").split(), "nice", "make", "-s", f"-j{os.cpu_count()}", f"O={BUILD}", target])
     if code:
         sys.exit(f"{target} does not compile:\n{output[-4000:]}")
 
@@ -116,8 +116,13 @@ def broken(path, text, old, new):
 
 def simulate(flags):
     """The first seed that fails and why, or nothing: also if the simulator was killed, or did not end, and said nothing of a failure."""
-    code, output = sh(["nice", "build/o/tests/skua-sim", "--seed", str(FROM), "--runs", str(SEEDS), *flags], 20 * SEEDS)
-    return failure(code, output)
+    def one(seed):
+        return failure(*sh(["nice", f"{BUILD}/tests/skua-sim", "--seed", str(seed), *flags], 600))
+    pool = concurrent.futures.ThreadPoolExecutor(os.cpu_count())
+    try:
+        return next(filter(None, pool.map(one, range(FROM, FROM + SEEDS))), None)
+    finally:
+        pool.shutdown(cancel_futures=True)
 
 
 def failure(code, output):
@@ -125,7 +130,7 @@ def failure(code, output):
     if code != 0 and said:
         check = re.search(r"CHECK.*", output)
         return said[1], check[0] if check else said[2]
-    if code != 0 and not re.search(r"^never in ", output, re.M):
+    if code != 0:
         print(f"the simulator ended with {code}, and no seed failed: {(output.strip().splitlines() or ['it said nothing'])[-1]}", flush=True)
     return None
 
@@ -151,11 +156,11 @@ def main():
             open(os.path.join(COPY, path), "w").write(text)
         found = None
         if name not in VOLUMES | LATE and not (unit and name in WITH_SNAPSHOTS):
-            build("build/o/tests/skua-sim")
+            build(f"{BUILD}/tests/skua-sim")
             found = simulate(["--snapshots"] if name in WITH_SNAPSHOTS else [])
         if not found and unit:
-            build("build/o/tests/unit/" + unit.split(":")[0])
-            code, output = sh(["build/o/tests/unit/" + unit.split(":")[0], "--gtest_filter=" + unit.split(":")[1]], 300)
+            build(f"{BUILD}/tests/unit/" + unit.split(":")[0])
+            code, output = sh([f"{BUILD}/tests/unit/" + unit.split(":")[0], "--gtest_filter=" + unit.split(":")[1]], 300)
             found = ("-", "unit test " + unit.split(":")[1]) if code != 0 and code not in FROM_OUTSIDE else None
             by_unit_tests += bool(found) and name not in EXTRA
         for path in texts:

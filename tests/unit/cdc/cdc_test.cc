@@ -12,6 +12,7 @@ namespace {
 
 const InodeId kP = InodeId::make(InodeType::kDirectory, 1, ShardId{0}), kQ = InodeId::make(InodeType::kDirectory, 2, ShardId{1});
 const InodeId kD = InodeId::make(InodeType::kDirectory, 3, ShardId{1}), kF = InodeId::make(InodeType::kFile, 4, ShardId{0});
+const Error kVetoed(Code::Invalid, "a name is empty"); // as the shards of all releases say it
 
 // A coordinator alone; shards are this test's answers.
 class CoordinatorTest : public testing::Test, protected raft::Leader {
@@ -226,29 +227,6 @@ TEST_F(CoordinatorTest, PastThePointOfNoReturnAnErrorIsAskedAgainUnderANewStep) 
     nothingLeft();
 }
 
-// The source's shard is away for 26 minutes. The caller gets an error, and writes a newer file under the target's name.
-TEST_F(CoordinatorTest, ARenameThatLocksANameLateReplacesNothing) {
-    const InodeId newer = InodeId::make(InodeType::kFile, 9, ShardId{1});
-    const u64 source_away = ask(rename(kP, "draft", kQ, "final"));
-    age += 26 * kMinute;
-    locked(kF);
-    ASSERT_EQ(next(), "UnlockEntry");
-    ok();
-    EXPECT_EQ(answer(source_away), "Locked");
-    nothingLeft();
-
-    const u64 target_away = ask(rename(kP, "draft", kQ, "final"));
-    locked(kF);
-    age += kLockWithin + 1;
-    locked(newer);
-    for (int i = 0; i < 2; i++) {
-        ASSERT_EQ(next(), "UnlockEntry");
-        ok();
-    }
-    EXPECT_EQ(answer(target_away), "Locked");
-    nothingLeft();
-}
-
 TEST_F(CoordinatorTest, ARenameThatHasItsLocksInTimeEndsHoweverLongItTakes) {
     const u64 id = ask(rename(kP, "draft", kQ, "final"));
     age += kLockWithin;
@@ -271,25 +249,35 @@ TEST_F(CoordinatorTest, ANewLeaderTurnsBackWhatHasNotLockedItsNamesYet) {
     restart();
     EXPECT_EQ(calls.front().body, sent);
     locked(kD);
+    const u32 vetoed = stepNumber();
+    reply(kVetoed);
+    ASSERT_EQ(next(), "CloseDir");
+    EXPECT_EQ(stepNumber(), vetoed);
+    reply(kVetoed);
     ASSERT_EQ(next(), "UnlockEntry");
     ok();
     EXPECT_EQ(answer(id), "Locked");
     nothingLeft();
 }
 
-TEST_F(CoordinatorTest, NoStepIsSentBetweenALateLockAndItsRefusal) {
-    ask(rename(kP, "draft", kQ, "final"));
+TEST_F(CoordinatorTest, AVetoThatHitsAnUnlockLeavesNoLock) {
+    const u64 id = ask(rename(kP, "a", kQ, "b"));
+    locked(kD);
     age += kHour;
-    const u64 token = std::exchange(calls, {}).front().token;
-    machine->heard(kv, now(), token, wire::encode(shard::LockEntry::Reply{kF, {}}), *this);
-    const auto both = std::exchange(proposals, {});
-    ASSERT_EQ(both.size(), 2u);
-    (void)apply(both[0], {}, true);
+    locked({});
+    const u32 vetoed = stepNumber();
+    reply(kVetoed);
+    parent(kD); // The directory would move below itself.
+    ASSERT_EQ(stepNumber(), vetoed);
+    reply(kVetoed);
+    age += kSecond;
     run();
-    EXPECT_EQ(next(), "");
-    (void)apply(both[1], {}, true);
-    run();
-    EXPECT_EQ(next(), "UnlockEntry");
+    for (int i = 0; i < 2; i++) {
+        ASSERT_EQ(next(), "UnlockEntry");
+        ok();
+    }
+    EXPECT_EQ(answer(id), "Invalid");
+    nothingLeft();
 }
 
 TEST_F(CoordinatorTest, ALateLockThatShowsAnotherErrorIsAnsweredWithThatError) {
@@ -306,21 +294,6 @@ TEST_F(CoordinatorTest, ALateLockThatShowsAnotherErrorIsAnsweredWithThatError) {
         ok();
     }
     EXPECT_EQ(answer(id), "Exists");
-    nothingLeft();
-}
-
-// The lost part of the log may have sent every step. Turning back would leave the target locked, or the file with two names.
-TEST_F(CoordinatorTest, ATransactionThatARecoveryBringsBackIsNeverLate) {
-    const u64 id = ask(rename(kP, "draft", kQ, "final"));
-    store::Transaction t(static_cast<const store::Reader&>(kv));
-    machine->recovered(t);
-    EXPECT_TRUE(kv.write(t.writes()));
-    restart();
-    locked(kF);
-    ASSERT_EQ(next(), "LockEntry");
-    locked({});
-    for (int i = 0; i < 2; i++) ok();
-    EXPECT_EQ(answer(id), "Ok");
     nothingLeft();
 }
 

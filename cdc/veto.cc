@@ -1,0 +1,27 @@
+#include "cdc/veto.h"
+
+#include "cdc/transaction.h"
+#include "core/data/names.h"
+
+namespace skua::cdc {
+
+std::optional<Veto> vetoAfterLock(Txn row, const StepDone& lock, raft::Time now) {
+    took(row, lock.error, lock.reply.value, now);
+    Due next = due(row);
+    // A walk uses up a step number. If it fails, the veto may hit an unlock, which is then sent again under a new number.
+    for (; next.what == Due::What::kWalk; next = due(row)) took(row, {}, {}, now);
+    if (row.back || next.what != Due::What::kStep) return std::nullopt;
+    Veto veto{next.send.to, {}};
+    veto.step.txn = lock.txn;
+    veto.step.step = row.step;
+    veto.step.action = shard::UnlockEntry{}; // No other step has an empty name, because checkRequest() refuses those.
+    return veto;
+}
+
+Error explainVeto(const Error& refusal) {
+    const Error vetoed = checkName("").error();
+    if (refusal.code != vetoed.code || refusal.detail != vetoed.detail) return refusal;
+    return {Code::Locked, "the servers were too slow to lock it, so nothing was changed; try again"};
+}
+
+} // namespace skua::cdc
