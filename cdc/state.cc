@@ -17,6 +17,10 @@ constexpr u64 kMostLost = u64{1} << 32; // A recovery skips so many numbers.
 
 Meta metaOf(const store::Reader& r) { return Metas::get(r, {}).value_or(Meta{}); }
 
+// Such a transaction gets no new veto. A shard that was recovered, too, may have forgotten the step that gave a file its new
+// name, while another shard has removed the old one. Only going forward saves that file.
+bool isFromBeforeRecovery(const store::Reader& r, TxnId id) { return metaOf(r).last_txn.value - id.value >= kMostLost; }
+
 template <class Op>
 constexpr bool kAsks = Among<Op, Pending, Check, ListSnapshots>;
 
@@ -392,7 +396,7 @@ void Coordinator::heardOfStep(const store::Reader& r, raft::Time now, TxnId id, 
     done.step = flight.step;
     if (!reply) done.error = explainVeto(reply.error());
     else if (reply->size() <= kMaxStepReply) done.reply.value = *reply; // A longer one is not ours, and does not decode.
-    if (reply && flight.locking && isLate(id, now.age)) {
+    if (reply && flight.locking && isLate(id, now.age) && !isFromBeforeRecovery(r, id)) {
         const auto row = Txns::get(r, {id});
         if (!row) return; // The rows cannot be read, so this replica stops leading.
         if (const auto veto = vetoAfterLock(*row, done, now); veto && hasShard(r, veto->to)) {

@@ -3,8 +3,8 @@
 // A shard answers each step number once, and then repeats that answer. The veto takes the number of the transaction's next step,
 // and asks for something that every release refuses. The leader logs the lock only after the shard has answered the veto.
 //
-// So the shards' answers alone decide which way a transaction goes. Every later leader takes the same way, also one of an earlier
-// release, and one whose log a recovery has shortened. If the shard has done the step already, the veto has no effect.
+// So every later leader gets the refusal when it sends the real step: also one of an earlier release, and one whose log a
+// recovery has shortened.
 #pragma once
 
 #include <optional>

@@ -45,6 +45,7 @@ MUTATIONS = [
     ("a late lock is used", [("cdc/state.cc", "flight.locking && isLate(id, now.age)", "false && isLate(id, now.age)")], "late_locks_test:*"),
     ("a late lock is logged before its veto", [("cdc/state.cc", "flight.late_lock = done;", "flight.late_lock = done; leader.propose(net::encodeRequest(done));")],
      "late_locks_test:*"),
+    ("a recovered transaction turns back", [("cdc/state.cc", "!isFromBeforeRecovery(r, id)", "(isFromBeforeRecovery(r, id) || true)")], "cdc_test:CoordinatorTest.*IsNeverLate"),
     ("erase while the reservation lives", [("shard/content/contents_blocks.cc", "reservations::isToCome(counters, b.reservation) || Reservations::has(r.rows, {b.reservation})", "reservations::isToCome(counters, b.reservation)")], "shard_content_test:ShardContent.FateIsKeepWhileTheReservationLives"),
     ("replace without checking the old id", [(BLOCKS, "if (old.id != op.old_id) return Error(Code::Conflict, \"another block stands there by now\");", "")], None),
     ("erase before replace", [(BLOCKS, "if (old.service.value != 0) replaced.push_back(old);", "replaced.push_back(op.block);")], None),
@@ -81,20 +82,21 @@ MUTATIONS = [
 LEASES = {"a lease outlives its session", "a recall is answered before the commit", "a batch is applied twice", "a watch misses a change of the leader"}
 REPAIR = {"replace without checking the old id", "erase before replace", "two blocks in one failure domain", "a drain ignores staged spans"}
 VOLUMES = {name for name, _, _ in MUTATIONS[-6:]}      # unit tests are made for these, so the simulator is not tried
-LATE = {"a late lock is used", "a late lock is logged before its veto"}      # the same for these
+LATE = {"a late lock is used", "a late lock is logged before its veto", "a recovered transaction turns back"}      # the same for these
 WITH_SNAPSHOTS = {name for name, _, _ in MUTATIONS[-13:-6]}     # their unit test is enough; others need `--snapshots`
 EXTRA = {"take corruption for a tear", "a dropped segment forgets votes", "apply depends on the binary", "trust a file lock for too long",
          "a fold removes later patches", "an old fold replaces newer spans"} | REPAIR | LEASES | VOLUMES | LATE | WITH_SNAPSHOTS
 MOST_BY_UNIT_TESTS = 2
 NO_END = -1  # what sh() returns then
 BUILD = "build/release"     # in the copy; with the usual name, ccache knows all that a bug does not change
+ENV = {name: value for name, value in os.environ.items() if name not in ("MAKEFLAGS", "MAKELEVEL")}     # The copy chooses its own -j.
 FROM_OUTSIDE = {NO_END, -signal.SIGINT, -signal.SIGKILL, -signal.SIGTERM}
 TREE = ("Makefile", "tests/tests.mk", "tools", "core", "raft", "registry", "shard", "cdc", "blocks", "client", "fuse", "s3", "tests/common", "tests/precompiled", "tests/sim", "tests/unit")
 
 
 def sh(command, limit_s=None):
     try:
-        done = subprocess.run(command, cwd=COPY, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", timeout=limit_s)
+        done = subprocess.run(command, cwd=COPY, env=ENV, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace", timeout=limit_s)
         return done.returncode, done.stdout
     except subprocess.TimeoutExpired as e:
         text = e.stdout or b""
@@ -102,7 +104,7 @@ def sh(command, limit_s=None):
 
 
 def build(target):
-    code, output = sh([*os.environ.get("SLOT", "").split(), "nice", "make", "-s", f"-j{os.cpu_count()}", f"O={BUILD}", target])
+    code, output = sh([*os.environ.get("SLOT", "").split(), "nice", "make", "-s", f"O={BUILD}", target])
     if code:
         sys.exit(f"{target} does not compile:\n{output[-4000:]}")
 
@@ -117,10 +119,10 @@ def broken(path, text, old, new):
 def simulate(flags):
     """The first seed that fails and why, or nothing: also if the simulator was killed, or did not end, and said nothing of a failure."""
     def one(seed):
-        return failure(*sh(["nice", f"{BUILD}/tests/skua-sim", "--seed", str(seed), *flags], 600))
-    pool = concurrent.futures.ThreadPoolExecutor(os.cpu_count())
+        return sh(["nice", f"{BUILD}/tests/skua-sim", "--seed", str(seed), *flags], 600)
+    pool = concurrent.futures.ThreadPoolExecutor(len(os.sched_getaffinity(0)))
     try:
-        return next(filter(None, pool.map(one, range(FROM, FROM + SEEDS))), None)
+        return next((failure(code, output) for code, output in pool.map(one, range(FROM, FROM + SEEDS)) if code != 0), None)
     finally:
         pool.shutdown(cancel_futures=True)
 

@@ -297,6 +297,21 @@ TEST_F(CoordinatorTest, ALateLockThatShowsAnotherErrorIsAnsweredWithThatError) {
     nothingLeft();
 }
 
+// The lost part of the log may have sent every step, and a recovered shard may have forgotten one of them.
+TEST_F(CoordinatorTest, ATransactionThatARecoveryBringsBackIsNeverLate) {
+    const u64 id = ask(rename(kP, "draft", kQ, "final"));
+    store::Transaction t(static_cast<const store::Reader&>(kv));
+    machine->recovered(t);
+    EXPECT_TRUE(kv.write(t.writes()));
+    restart();
+    locked(kF);
+    ASSERT_EQ(next(), "LockEntry");
+    locked({});
+    for (int i = 0; i < 2; i++) ok();
+    EXPECT_EQ(answer(id), "Ok");
+    nothingLeft();
+}
+
 // The coordinator goes on with an older copy: shards know its transactions as finished, or what they were about is gone.
 TEST_F(CoordinatorTest, ATransactionThatARecoveryBringsBackEndsAndNoNumberIsGivenTwice) {
     const u64 removed = ask(removeDir("d"));

@@ -1,6 +1,5 @@
-// A rename between real shards, whose coordinator fails at every possible moment, and goes on from every earlier state of its
-// rows. If the rename locks a name late, it replaces nothing. In any case it happens completely or not at all, and leaves no
-// lock.
+// A rename between real shards, whose coordinator fails at every possible moment, and goes on from every earlier state.
+// Once it has a veto, it replaces nothing. In any case it happens completely or not at all, and leaves no lock.
 #include <gtest/gtest.h>
 #include <deque>
 #include "cdc/state.h"
@@ -49,6 +48,7 @@ public:
             calls_.pop_front();
             const raft::Answer said = shards_.askBytes(call.to, {}, call.body, /*server=*/true, /*own=*/false);
             const auto reply = said.error.code == Code::Ok ? Result<std::string>(said.body) : said.error;
+            vetoed_ = vetoed_ || !reply;
             machine_->heard(*rows_, shards_.now(), call.token, reply, *this);
         } else {
             wait(kSecond);
@@ -69,6 +69,7 @@ public:
         store::Transaction copy(*rows_);
         for (const auto& [key, value] : log_.back()) copy.writes().put(key, value);
         machine_ = std::make_unique<Coordinator>();
+        recoveredBeforeVeto_ = lost_entries > 0 && !vetoed_;
         if (lost_entries > 0) machine_->recovered(copy);
         CHECK(rows_->write(copy.writes()));
         calls_.clear();
@@ -76,6 +77,7 @@ public:
         machine_->started(*rows_, shards_.now(), *this);
     }
 
+    bool recoveredBeforeVeto() const { return recoveredBeforeVeto_; }
     std::string names() { return contentOf(from_, "draft") + ", " + contentOf(to_, "final"); }
 
 private:
@@ -138,6 +140,7 @@ private:
     std::deque<Call> calls_;
     std::deque<std::string> proposals_;
     std::optional<raft::Answer> answer_;
+    bool vetoed_ = false, recoveredBeforeVeto_ = false;
     InodeId from_, to_, draft_, final_;
 };
 
@@ -160,8 +163,9 @@ void withEveryFailure(Kind kind, const Chapter& beginning, const Chapter& end) {
 }
 
 void expectRefusal(Story& story) {
-    EXPECT_EQ(story.finish(), Code::Locked);
-    EXPECT_EQ(story.names(), "draft, final");
+    const bool completes = story.recoveredBeforeVeto(); // isFromBeforeRecovery() in cdc/state.cc has the reason.
+    EXPECT_EQ(story.finish(), completes ? Code::Ok : Code::Locked);
+    EXPECT_EQ(story.names(), completes ? "nothing, draft" : "draft, final");
 }
 
 class LateLocks : public testing::TestWithParam<Kind> {};
