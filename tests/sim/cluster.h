@@ -50,7 +50,8 @@ struct Cluster {
     void breakOne();   // it writes nothing any more, until a human sees to it
     void flipOne();    // a byte in the log of some metadata process, or the last segment goes: it finds out when it starts
     void spoilOne();   // rows of some group on one of its members: what is on the disk cannot be read any more
-    void cornerOne();  // some group: only one of it has all of the log, and that one loses its rows
+    // Only one member of some group has all of the log, and that one loses its rows.
+    void cornerOne(u64 least_lag_ns = 2 * kSecond);
     // --- of two releases (upgrades.cc)
     void beginMixed(); // before start()
     void upgradeOne(); // or it goes back

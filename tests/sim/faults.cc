@@ -107,7 +107,7 @@ bool Cluster::hasRows(const Machine& m, GroupId group) const {
     return m.up() && m.life->server().group(group) && !m.life->server().group(group)->needsRows();
 }
 
-void Cluster::cornerOne() {
+void Cluster::cornerOne(u64 least_lag_ns) {
     const GroupId group = anyGroup();
     Machine* leader = leaderOf(group);
     if (!leader || replicas != 3 || slow || !mended() || !readable()) return;
@@ -115,7 +115,7 @@ void Cluster::cornerOne() {
     for (const raft::Member& voter : membersOf(group))
         if (&machineOf(voter) != leader) others.push_back(&machineOf(voter));
     Machine *behind = others[world.random.below(2)], *away = others[0] == behind ? others[1] : others[0];
-    const u64 until = world.now() + world.random.between(2 * kSecond, 10 * kSecond);
+    const u64 until = world.now() + world.random.between(least_lag_ns, 5 * least_lag_ns);
     for (const Machine* other : {leader, away}) {
         network.cut(behind->node, other->node, until);
         network.cut(other->node, behind->node, until);

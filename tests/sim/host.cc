@@ -1,5 +1,6 @@
 #include "tests/sim/host.h"
 
+#include <xxhash.h>
 #include <algorithm>
 #include "cdc/state.h"
 #include "raft/replica/replica_rows.h"
@@ -81,7 +82,10 @@ std::unique_ptr<raft::Server> Host::makeServer() {
     if (options.seed % 3 == 0) options.backlog_file = raft::BacklogInMemory::maker(options.seed % 200'000, options.seed % 61);
     options.part_bytes = cluster.part_bytes;
     options.fetches = world_.seed() % 3 != 0;
-    machine_.kv.cold = [random = Random(options.seed)](std::string_view) mutable { return random.oneIn(20); };
+    // This must not depend on the order of the reads, because compilers evaluate the arguments of a call in different orders.
+    machine_.kv.cold = [&world = world_, seed = options.seed](std::string_view key) {
+        return XXH3_64bits_withSeed(key.data(), key.size(), seed ^ world.now()) % 20 == 0;
+    };
     // Little is asked at once here: in some seeds it is too much all the same, in others more than one turn takes.
     if (world_.seed() % 4 == 1) options.admission.window = 1;
     if (world_.seed() % 4 == 2) options.admission.turn_requests = 2;

@@ -174,6 +174,9 @@ private:
             strander_->tasks.spawn(strandLeader(cluster_, *strander_));
         }
         if (options_.seed % 16 == 1 && !options_.calm && !options_.rush) cluster_.leadWalls();
+        // The follower lags for so long that it needs rows, which the leader then does not have.
+        if (options_.seed % 8 == 5 && chaos_.crashes && !options_.rush)
+            world_.after(kSecond, [this] { cluster_.cornerOne(20 * kSecond); });
         chaosSoon();
         if (cluster_.mixed) upgradesSoon();
         if (!options_.calm) nights_ = 1 + static_cast<u32>(world_.random.below(2));
