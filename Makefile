@@ -2,8 +2,9 @@
 #
 #   make               build the binaries into build/release/
 #   make demo          build, start a cluster, use it, break it, measure it, take it down
-#   make test          the tests                               make test-long   the same, longer, with sanitizers
+#   make test          the tests; SUITES=unit,cluster runs some
 #   make check         the tests, sanitizers, g++ and an upgrade; it goes on where it was interrupted; PARTS="g++ upgrade" runs some
+#   make test-long     all tests at full length, for many hours; it goes on in the same way; PARTS="sim fuzz" runs some
 #   make sim SEED=n RUNS=m   m simulated runs from seed n      make sim SEED=n TRACE=1   one, told step by step
 #   make bench         figures with their bounds, into build/bench.json; make bench-record writes them to docs/
 #   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
@@ -48,7 +49,7 @@ CXXFLAGS += -O1 -fno-omit-frame-pointer -DSKUA_DEBUG
 else ifeq ($(BUILD),quick)
 CXXFLAGS += -O0
 else
-CXXFLAGS += -O2
+CXXFLAGS += $(if $(SAN),-O1,-O2)
 endif
 ifneq ($(SAN),)
 CXXFLAGS += -fsanitize=$(SAN) -fno-omit-frame-pointer -fno-sanitize-recover=all -DSKUA_SANITIZED

@@ -20,6 +20,7 @@ parser.add_argument("--long", action="store_true")
 parser.add_argument("--sanitized", action="store_true")
 parser.add_argument("--threads", action="store_true", help="for ThreadSanitizer: leaves out the simulator, which has one thread")
 parser.add_argument("--only", default="", help="a regular expression: runs only the programs and promises whose names it finds")
+parser.add_argument("--list", action="store_true", help="names the chosen programs, and runs nothing")
 args = parser.parse_args()
 root = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 os.chdir(root)
@@ -49,7 +50,8 @@ def run(name, command, limit_s):
     gtest = "/tests/unit/" in command[0]
     with tempfile.NamedTemporaryFile(suffix=".json") as report, tempfile.NamedTemporaryFile() as used:
         if gtest:
-            command = command + ["--gtest_output=json:" + report.name, "--gtest_brief=1"]
+            # With huge pages, the tests that hold large files in memory need a quarter less time.
+            command = ["env", "MALLOC_CONF=thp:always", *command, "--gtest_output=json:" + report.name, "--gtest_brief=1"]
         code, out.output = run_limited([sys.executable, "-S", "tests/processor_time.py", used.name, *command], env, limit_s)
         out.processor_seconds = float(used.read() or 0)
         if gtest:
@@ -103,6 +105,8 @@ suites = {
     "posix": (1, 3600 if args.long else 1200 * slow, python("tests/posix/*_test.py")),
 }
 chosen = args.suites.replace(",", " ").split() if args.suites else list(suites)
+if unknown := [name for name in chosen if name not in suites]:
+    sys.exit(f"there is no suite {unknown[0]}; the suites are {', '.join(suites)}")
 totals, failures, times = [0, 0, 0], [], []
 telling = threading.Lock()
 
@@ -179,6 +183,9 @@ def write_times():
         f.writelines("%.1f\t%.1f\t%.0f\t%s\t%s\n" % row for row in sorted(times, reverse=True))
 
 
+if args.list:
+    print(*(job.name for job in jobs_of(*suites) if re.search(args.only, job.name)), sep="\n")
+    sys.exit()
 signal.signal(signal.SIGINT, interrupt)
 started = time.monotonic()
 if args.long:

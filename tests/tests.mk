@@ -27,10 +27,10 @@ unoptimisedTests = $(eval $(call compiledWith,$(O),$(call objects,$(1)),$(2),-O0
 CORE_TESTS := $(filter tests/unit/core/% tests/unit/s3/%,$(UNIT_SOURCES))
 CLIENT_TESTS := $(filter tests/unit/client/% tests/unit/fuse/%,$(UNIT_SOURCES)) tests/unit/support/client_world.cc \
     tests/tools/block_refs.cc tests/tools/protocol.cc
-GROUP_WORLD := $(wildcard tests/unit/support/group_world*.cc) # It simulates for long, so it is optimised.
+BUSY_SUPPORT := $(wildcard tests/unit/support/group_world*.cc) tests/unit/support/seeded_bytes.cc # These compute much, so they are optimised.
 $(call unoptimisedTests,$(CORE_TESTS),tests/precompiled/core_tests.h)
 $(call unoptimisedTests,$(CLIENT_TESTS),tests/precompiled/client_tests.h)
-$(call unoptimisedTests,$(filter-out $(CORE_TESTS) $(CLIENT_TESTS) $(GROUP_WORLD),$(UNIT_SOURCES) $(SUPPORT_SOURCES)),tests/precompiled/server_tests.h)
+$(call unoptimisedTests,$(filter-out $(CORE_TESTS) $(CLIENT_TESTS) $(BUSY_SUPPORT),$(UNIT_SOURCES) $(SUPPORT_SOURCES)),tests/precompiled/server_tests.h)
 $(eval $(call compiledWith,$(O),$(call objects,tests/tools/vfs_calls.cc),$(HEADER_client)))
 TEST_LIBS := -lfuse3 -lpugixml $(LIBS)
 PRODUCT_LIBRARY := $(O)/tests/libproduct.so
@@ -83,7 +83,8 @@ $(FUZZ_TARGETS): $(FUZZ_O)/%: $(FUZZ_O)/obj/%.o $(call objectsIn,$(FUZZ_O),$(FUZ
 	$(Q)$(CXX) -fuse-ld=lld-19 -fsanitize=fuzzer,address,undefined -Wl,--as-needed,--gc-sections -o $@ $(filter %.o,$^) -lpugixml $(LIBS_CORE)
 fuzz-binaries: $(FUZZ_TARGETS)
 
-test-binaries: all $(SIM) $(SCALE) $(UNIT_TESTS) $(TEST_TOOLS)
+# The simulators have one thread, so ThreadSanitizer has nothing to find in them.
+test-binaries: all $(if $(filter thread,$(SAN)),,$(SIM) $(SCALE)) $(UNIT_TESTS) $(TEST_TOOLS)
 measuring-tools: $(MEASURING_TOOLS)
 
 # Programs that only tests use. `make` alone does not install them.
@@ -94,18 +95,23 @@ test: test-tools test-binaries $(if $(SAN),,fuzz-binaries)
 	@python3 tests/run.py --build $(O) $(if $(SUITES),--suites "$(SUITES)") $(if $(SAN),--sanitized) $(if $(filter thread,$(SAN)),--threads)
 # These build what they compare this tree with, need its programs only, and are not repeated with sanitizers.
 WITH_OTHERS := mutations upgrade
-USUAL := $(if $(SUITES),$(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES))),all)
-test-long: test-tools all $(if $(USUAL),test-binaries fuzz-binaries)
-	@tools/deps.sh compile-tests test long
-	@python3 tests/run.py --build $(O) --long $(if $(SUITES),--suites "$(SUITES)")
+USUAL := $(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES)))
+# It calls make for each part, with as many jobs as fit.
+IN_PARTS := MAKEFLAGS= MAKELEVEL= exec python3 tests/check.py
+ifeq ($(SUITES),)
+test-long: test-tools | deps-long
+	@$(IN_PARTS) --long $(PARTS)
+else
+test-long: test-tools all $(if $(USUAL),test-binaries fuzz-binaries) | deps-long
+	@python3 tests/run.py --build $(O) --long --suites "$(SUITES)"
 ifneq ($(USUAL),)
 	+@$(MAKE) --no-print-directory SAN=address,undefined test
 	+@$(MAKE) --no-print-directory SAN=thread test
 endif
+endif
 
-# It calls make for each part, with as many jobs as fit.
 check: test-tools
-	@MAKEFLAGS= MAKELEVEL= python3 tests/check.py $(PARTS)
+	@$(IN_PARTS) $(PARTS)
 
 SEED ?= 1
 RUNS ?= $(if $(TRACE),1,20)

@@ -3,6 +3,7 @@
 import contextlib
 import io
 import os
+import shlex
 import sys
 import tempfile
 from pathlib import Path
@@ -26,7 +27,7 @@ def checked(root, **parts):
     """Whether all parts have passed, which ones have run, and what was printed."""
     ran = Path(root, "build/ran")
     ran.unlink(missing_ok=True)
-    commands = {name: [f"echo {name} >> {ran}", command] for name, command in parts.items()}
+    commands = {name: check.Part(f"echo {name} >> {ran}", command, reads_manual=name != "code") for name, command in parts.items()}
     with contextlib.redirect_stdout(io.StringIO()) as said:
         passed = check.check(root, commands, list(parts))
     return passed, ran.read_text().split() if ran.exists() else [], said.getvalue()
@@ -66,6 +67,26 @@ def a_result_counts_only_for_the_files_that_it_was_taken_on():
         assert (passed, ran) == (True, ["part"]) and "with uncommitted changes" in said, said
         assert not checked(root, editing="echo more > new.cc")[0]
         assert run("git", "status", "--short", cwd=root).stdout == b"?? new.cc\n"
+
+
+@promise
+def a_change_of_the_manual_repeats_only_the_parts_that_read_it():
+    with repository() as root:
+        assert checked(root, code="true", examples="true")[:2] == (True, ["code", "examples"])
+        Path(root, "README.md").write_text("")
+        assert checked(root, code="true", examples="true")[:2] == (True, ["examples"])
+        Path(root, "new.cc").write_text("")
+        assert checked(root, code="true", examples="true")[:2] == (True, ["code", "examples"])
+
+
+@promise
+def the_parts_of_the_long_tests_run_every_program_exactly_once():
+    def listed(command):
+        return run(sys.executable, *shlex.split(command), "--list", cwd=ROOT).stdout.decode().split()
+    commands = [command for part in check.LONG_PARTS.values() for command in part.commands if command.startswith("tests/run.py")]
+    everything = listed("tests/run.py --long")
+    assert "tests/cluster/kills_long.py" in everything, everything
+    assert sorted(name for command in commands for name in listed(command)) == sorted(everything)
 
 
 BUSY_DAEMON = """
