@@ -97,7 +97,11 @@ void Services::answered(BlockServiceId service) {
 void Services::failed(BlockServiceId service, Monotonic since, bool refused_connection) {
     Health& h = health_[service.value];
     stats.failures++;
-    if (h.failures == 0) h.failing_since = since;
+    if (h.failures == 0 || since.value > h.failed.value + patience_.silent_ns) {
+        h.failing_since = since;
+        h.givenUp = false;
+    }
+    h.failed = clock_.now();
     h.refuses = refused_connection;
     const u64 pause = std::min(kProbeFirst << std::min(h.failures, 5u), kProbeMost);
     h.failures++;
@@ -167,6 +171,7 @@ bool Services::away(BlockServiceId service) {
     const u64 now = clock_.now().value;
     if (h.failures == 0) return false; // the registry did not hear of it: that is worth asking
     const bool dead = s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
+    if (now > h.failed.value + patience_.silent_ns) return false;
     const u64 patience = dead || h.givenUp ? 0 : h.refuses ? patience_.refused_ns : patience_.silent_ns;
     if (now - h.failing_since.value < patience) return false;
     if (now - std::max(h.probed.value, h.failing_since.value) < kProbeAway) return true;

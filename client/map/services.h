@@ -68,6 +68,7 @@ public:
     // Not to be asked if there are others: it failed lately, or the map says that it is gone.
     bool doubtful(BlockServiceId service);
     // Doubtful for longer than patience lasts, or the map says that it is dead. It is probed every second.
+    // Failures stop counting when nobody has asked for Patience::silent_ns, because the disk may have come back unnoticed.
     bool away(BlockServiceId service);
     void giveUp(BlockServiceId service); // patience is over, if it fails
     // The map says that it is dead or removed: not even a hard mount waits for it.
@@ -141,6 +142,7 @@ private:
         bool refuses = false; // the last of them: a connection was refused
         bool givenUp = false; // somebody waited for it in vain
         Monotonic failing_since;
+        Monotonic failed;   // last
         Monotonic answered; // last
         Monotonic probe_at; // while failures != 0: when to ask how it is
         Monotonic probed;   // last

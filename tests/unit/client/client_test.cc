@@ -307,6 +307,22 @@ TEST(Reader, ASilentServiceCostsLessThanASecondOnce) {
     EXPECT_LT(w.clock.now().value - again, 200 * kMillisecond);
 }
 
+TEST(Reader, AnOutageThatEndedWhileTheClientWasIdleFailsNoRead) {
+    World w;
+    const std::string data = World::bytes(4u << 20);
+    ASSERT_TRUE(w.put("/f", data));
+    for (auto& [_, disk] : w.transport.disks) disk.fault.silent = true;
+    ASSERT_EQ(w.get("/f").code(), Code::Io);
+    const u64 again = w.clock.now().value;
+    ASSERT_EQ(w.get("/f").code(), Code::Io);
+    EXPECT_LT(w.clock.now().value - again, kSecond) << "the next reader does not wait as well";
+    (void)w.run(sleepFor(w.clock, kMinute));
+    for (auto& [_, disk] : w.transport.disks) disk.fault.silent = false;
+    const auto back = w.get("/f");
+    ASSERT_TRUE(back) << back.error().message();
+    EXPECT_TRUE(*back == data);
+}
+
 TEST(Reader, WrongBytesNeverComeBackAndAreReported) {
     World w;
     const std::string data = World::bytes(20u << 20);
