@@ -343,12 +343,15 @@ def a_child_that_cannot_connect_does_not_take_files_for_missing():
 def a_program_that_just_ends_keeps_its_writes_and_delays_nobody():
     c = cluster()
     script = """if True:
-        import concurrent.futures, os, skuafs
+        import concurrent.futures, contextlib, os, skuafs
         def write(n):
             skuafs.SkuaFileSystem().pipe(f"/ended/a/b/{n}", b"x")
         with concurrent.futures.ThreadPoolExecutor(16) as threads:
             list(threads.map(write, range(64)))
-        print(sum(open(f"/proc/self/task/{one}/comm").read() == "skua\\n" for one in os.listdir("/proc/self/task")))
+        def name_of(thread):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError):    # A thread that was joined may still be ending.
+                return open(f"/proc/self/task/{thread}/comm").read()
+        print(sum(name_of(one) == "skua\\n" for one in os.listdir("/proc/self/task")))
         unclosed = skuafs.SkuaFileSystem().open("/ended/a/b/unclosed", "wb")
         unclosed.write(bytes(20_000_000))"""
     done = run(sys.executable, "-c", script, env=c.env | PYTHON_ENV)
