@@ -98,7 +98,8 @@ void Presence::tellLed(const Server& server) {
         led.emplace(members.group, group.term());
         if (auto before = told_.find(members.group); before != told_.end() && before->second == group.term()) continue;
         const Index first = group.firstOfTerm();
-        const u64 won = group.log().has(first) ? group.log().at(first).wall.value : ring_.wall().value;
+        const bool timed = first.value > 1 && group.log().has(first); // A group's very first entry has an agreed time instead.
+        const u64 won = timed ? group.log().at(first).wall.value : ring_.wall().value;
         log::info("leads group={} term={} won_ms_ago={}", numberOf(members.group), group.term().value,
                   ring_.wall().value > won ? (ring_.wall().value - won) / kMillisecond : 0);
     }
