@@ -1,6 +1,7 @@
 // The calls of skua.h on names and directories.
 #include <cstdio>
 #include "client/api/connection.h"
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::api {
 
@@ -36,7 +37,7 @@ Task<Result<>> linkPath(Request& request, std::string existing, std::string path
 Task<Result<std::string>> targetOf(Request& request, std::string path) {
     vfs::Paths paths = pathsOf(request);
     CO_TRY(const auto found, co_await paths.find(path, client::Follow::kNotLast));
-    if (!S_ISLNK(found.node->attributes.mode)) co_return Error(Code::Invalid, path + " is not a symbolic link");
+    if (!S_ISLNK(found.node->attributes.mode)) co_return client::pathError(Code::Invalid, path + " is not a symbolic link");
     co_return co_await request.session->vfs.names.readLink(found.node);
 }
 

@@ -26,9 +26,7 @@ int wasInterrupted() { return fail(EINTR, "the call was interrupted"); }
 
 int errnoOf(const Error& error) {
     if (error.code == Code::Unavailable || error.code == Code::NotLeader) return ETIMEDOUT;
-    // The file system has no code for these two.
-    if (error.code == Code::Invalid && (error.detail.ends_with("symlinks (a loop?)") || error.detail.ends_with(" is a symlink")))
-        return ELOOP;
+    if (vfs::isSymlinkLoop(error)) return ELOOP;
     return toErrno(error.code) == EAGAIN ? EBUSY
                                          : toErrno(error.code); // EAGAIN would mean that the program has asked not to wait.
 }

@@ -1,13 +1,14 @@
 #include "client/tree/policy.h"
 
 #include <algorithm>
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::client {
 
 Task<Result<DirectoryPolicy>> policyAt(Metadata& metadata, std::string path) {
     CO_TRY(const Place place, co_await resolveExisting(metadata, path, Follow::kLast));
     if (!place.isDirectory())
-        co_return Error(Code::NotDirectory, place.path + " is not a directory; only directories have policies");
+        co_return pathError(Code::NotDirectory, place.path + " is not a directory; only directories have policies");
     CO_TRY_AT(path, const auto policy, co_await metadata.getPolicy(place.attributes->inode));
     co_return DirectoryPolicy{place.attributes->inode, policy.own, policy.resolved};
 }

@@ -1,6 +1,7 @@
 #include "client/tree/remove.h"
 
 #include <algorithm>
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::client {
 
@@ -15,7 +16,7 @@ public:
 
     // Returns the number of names that were removed so far, or the first error in the whole tree.
     Task<Result<u64>> removeBelow(InodeId dir, std::string path, u32 depth) {
-        if (depth > kMaxDepth) co_return Error(Code::TooLarge, path + ": directories are nested too deeply");
+        if (depth > kMaxDepth) co_return pathError(Code::TooLarge, path + ": directories are nested too deeply");
         u64 cookie = 0;
         for (bool end = false; !end;) {
             std::vector<Doomed> directories;

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include "client/tree/past_walk.h"
+#include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/privileges.h"
 
 namespace skua::client {
@@ -133,7 +134,7 @@ Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place
 } // namespace
 
 Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> versions, Place place, UndeleteRequest wanted) {
-    if (versions.empty()) co_return Error(Code::NotFound, place.path + " has no past versions");
+    if (versions.empty()) co_return pathError(Code::NotFound, place.path + " has no past versions");
     if (wanted.number > versions.size())
         co_return Error(Code::NotFound,
                         fmt::format("{} has only {} past versions; `skua versions` lists them", place.path, versions.size()));

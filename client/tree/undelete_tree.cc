@@ -4,6 +4,7 @@
 #include "client/tree/past_walk.h"
 #include "client/tree/removal.h"
 #include "client/tree/undelete.h"
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::client {
 
@@ -50,7 +51,7 @@ public:
             CO_TRY_OK(co_await planRemoved(from, *version));
             CO_TRY_OK(co_await storePlan(version->inode));
         } else if (wanted_.number > 0 && wanted_.at) {
-            co_return Error(Code::Invalid, from.path + ": a number and a time each choose a version of a file; use only one");
+            co_return pathError(Code::Invalid, from.path + ": a number and a time each choose a version of a file; use only one");
         }
         CO_TRY(const std::string path, co_await undelete(fs_, wanted_));
         result_.restored++;
@@ -103,7 +104,7 @@ private:
             co_return Ok{};
         }
         if (remade && (!removal || removal->ended < version->until)) co_return exists;
-        if (!removal) co_return Error(Code::NotFound, place.path + " exists, and no removed name below it is kept");
+        if (!removal) co_return pathError(Code::NotFound, place.path + " exists, and no removed name below it is kept");
         plan_.removal = *removal;
         result_.moment = Wall{removal->began.wall};
         CO_TRY(const bool emptied, co_await hasOnlyHiddenNames(dir));

@@ -2,6 +2,7 @@
 
 #include "cdc/messages.h"
 #include "client/vfs/paths/path.h"
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::client {
 
@@ -75,7 +76,7 @@ private:
 
 Task<Result<Attributes>> makeVolume(Client& client, std::string path, NewVolume wish) {
     CO_TRY(const Place place, co_await resolve(client.metadata, path, Follow::kNotLast));
-    if (place.exists()) co_return Error(Code::Exists, place.path + ": a volume begins as a new, empty directory");
+    if (place.exists()) co_return pathError(Code::Exists, place.path + ": a volume begins as a new, empty directory");
     const cdc::MakeVolume request{{place.dir, place.name, wish.mode, wish.owner.uid, wish.owner.gid}, wish.quota};
     CO_TRY_AT(place.path, const auto reply, co_await sendPatiently(client, request));
     co_return reply.made;
@@ -102,7 +103,7 @@ Task<Result<InodeId>> volumeAt(Metadata& metadata, std::string path) {
     const shard::GetVolumes request{InodeId{top.value - 1}, 1};
     CO_TRY_AT(place.path, const auto reply, co_await metadata.caller().query(groupOf(top.shard()), request));
     if (!reply.volumes.empty() && reply.volumes[0].volume == top) co_return top;
-    co_return Error(Code::Invalid, place.path + " is not a volume; `skua volume list` shows all volumes");
+    co_return pathError(Code::Invalid, place.path + " is not a volume; `skua volume list` shows all volumes");
 }
 
 Task<Result<std::map<InodeId, shard::TotalsRow>>> volumeTotals(Client& client) {

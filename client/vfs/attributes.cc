@@ -2,6 +2,7 @@
 
 #include "client/vfs/name_checks.h"
 #include "client/vfs/paths/file_time.h"
+#include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/privileges.h"
 #include "client/vfs/vfs.h"
 
@@ -234,7 +235,7 @@ Task<Result<>> dropPrivileges(Vfs& vfs, NodePtr node, Caller caller) {
 
 Task<Result<>> changeAttributes(Vfs& vfs, Call& call, NodePtr node, AttributeChange change, u64 file) {
     if (change.size && node->directory()) co_return Error(Code::IsDirectory, node->name);
-    if (change.size && !node->id.isFile()) co_return Error(Code::Invalid, node->name + " is not a regular file");
+    if (change.size && !node->id.isFile()) co_return client::pathError(Code::Invalid, node->name + " is not a regular file");
     if (client::isAlias(node->id)) co_return client::inSnapshot();
     Result<> done = Ok{};
     const LockUser user{file, call.pid()};

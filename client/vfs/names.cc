@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include "client/vfs/name_checks.h"
+#include "client/vfs/paths/path_error.h"
 #include "client/vfs/vfs.h"
 #include "client/vfs/whiteout.h"
 
@@ -150,7 +151,7 @@ Task<Result<NodePtr>> Names::link(Call& call, NodePtr node, NodePtr dir, std::st
 }
 
 Task<Result<std::string>> Names::readLink(NodePtr node) {
-    if (node->id.isFile() || node->directory()) co_return Error(Code::Invalid, node->name + " is not a symlink");
+    if (node->id.isFile() || node->directory()) co_return client::pathError(Code::Invalid, node->name + " is not a symlink");
     auto target = co_await vfs_.client.metadata.readLink(node->id);
     if (target) vfs_.accessTimes.read(node);
     co_return target;

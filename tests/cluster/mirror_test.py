@@ -2,6 +2,7 @@
 """`skua mirror` between two clusters."""
 import os
 import shutil
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -48,6 +49,25 @@ def a_promoted_copy_equals_the_last_complete_snapshot_after_its_source_is_lost_u
         assert described(far.another_mount() + "/lab") == complete
         check_programs(copy)
         assert far.skua("admin", "fsck").stdout == b"no problems found\n"
+
+
+@promise
+def a_second_mirror_and_a_damaged_state_are_told_apart_whatever_the_folder_is_called():
+    with Cluster(disks=3, shards=1) as c:
+        c.wait_for_level()
+        for volume in ("/a", "/b"):
+            c.skua("volume", "create", volume)
+        for state in (f"{c.scratch}/{'x' * 200}", f"{c.scratch}/blocks"):
+            words = ("mirror", "/a", "--to", "skua:/b", "--overwrite", "--json", "--state", state)
+            with subprocess.Popen([c.binary(), *words, "--every", "1h"], env=c.env, stdout=subprocess.PIPE) as first:
+                try:
+                    assert first.stdout.readline()
+                    assert "another mirror" in refusal(c, *words)
+                finally:
+                    first.kill()
+            (pair,) = os.listdir(state)
+            os.truncate(f"{state}/{pair}/CURRENT", 3)
+            assert "name another folder with --state" in refusal(c, *words)
 
 
 @promise

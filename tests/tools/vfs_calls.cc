@@ -145,7 +145,8 @@ int main(int argc, char**) {
     vfs::Calls calls{files};
     for (std::string line; std::getline(std::cin, line);) {
         const Result<> done = (*process)->run(calls.run(vfs::Json::parse(line)));
-        std::cout << vfs::Json::array({toErrno(done.code()), calls.value}).dump() << std::endl;
+        const int errnum = !done && vfs::isSymlinkLoop(done.error()) ? ELOOP : toErrno(done.code());
+        std::cout << vfs::Json::array({errnum, calls.value}).dump() << std::endl;
     }
     (void)(*process)->run(commitAll(files, std::make_shared<Event>()));
     const bool lost = !uncommitted(files).empty();

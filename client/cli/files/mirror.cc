@@ -7,6 +7,7 @@
 #include "client/budgets.h"
 #include "client/cli/all.h"
 #include "client/cli/progress.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/machine.h"
 #include "core/base/values.h"
 #include "core/net/monitor.h"
@@ -139,8 +140,8 @@ Result<std::unique_ptr<store::KvRocksdb>> openState(const std::string& given, co
     std::filesystem::create_directories(folder, ec);
     auto state = store::KvRocksdb::open(folder, {.memtable_bytes = 16u << 20});
     if (state) return state;
-    if (state.error().detail.contains("lock")) return Error(Code::Busy, "another mirror of these volumes is running here");
-    return Error(state.code(), folder + " cannot be opened; remove it, or name another folder with --state");
+    if (state.code() == Code::Busy) return Error(Code::Busy, "another mirror of these volumes is running here");
+    return client::pathError(state.code(), folder + " cannot be opened; remove it, or name another folder with --state");
 }
 
 Result<int> mirrorFrom(client::Process& source, const MirrorFlags& o, const std::string& config, const std::string& path) {

@@ -7,6 +7,7 @@
 #include <set>
 #include "client/cli/admin/admin.h"
 #include "client/cli/all.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/config.h"
 #include "core/base/spelling.h"
 #include "core/data/disk_class.h"
@@ -217,7 +218,7 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     const bool other = !(own.scheme == policy.own.scheme);
     if (why.empty() && other && dir == kRoot) adjustSpan(own, policy.own, settings);
     if (why.empty() && other && !force) why = tooWide(client, own.scheme);
-    if (!why.empty()) co_return Error(Code::Invalid, path + ": " + why);
+    if (!why.empty()) co_return client::pathError(Code::Invalid, path + ": " + why);
     const bool names_quota = std::ranges::any_of(settings, [](const std::string& one) { return one.starts_with("quota"); });
     bool enforced = false;
     if (names_quota) enforced = co_await client::shardsKnowQuotas(client);

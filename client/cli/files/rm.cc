@@ -1,6 +1,7 @@
 // rm: names, and trees; kept for `undelete` while retention lasts.
 #include "client/cli/all.h"
 #include "client/tree/remove.h"
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::cli {
 
@@ -20,7 +21,8 @@ Task<Result<>> rm(FileSystem& fs, std::string path, const RmFlags& flags) {
         done = co_await fs.unlink(path, flags.now);
         if (done.code() == Code::IsDirectory && flags.directory) done = co_await fs.rmdir(path, flags.now);
         else if (done.code() == Code::IsDirectory)
-            done = Error(Code::IsDirectory, path + "; use -r to remove it with everything in it, or -d if it is empty");
+            done =
+                client::pathError(Code::IsDirectory, path + "; use -r to remove it with everything in it, or -d if it is empty");
     }
     if (done.code() == Code::NotFound && flags.force) co_return Ok{};
     co_return done;

@@ -2,6 +2,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::cli {
 
@@ -28,7 +29,7 @@ Task<Result<>> get(FileSystem& fs, std::string path, const XattrFlags& flags) {
 }
 
 Task<Result<>> set(FileSystem& fs, std::string path, const XattrFlags& flags) {
-    if (client::isAcl(flags.name)) co_return Error(Code::Invalid, path + ": set an ACL with setfacl on a mount");
+    if (client::isAcl(flags.name)) co_return client::pathError(Code::Invalid, path + ": set an ACL with setfacl on a mount");
     CO_TRY(const Attributes file, co_await fs.stat(path));
     CO_TRY_OK_AT(path + " " + flags.name, co_await client::storeXattr(fs.metadata(), file.inode, flags.name, flags.value));
     co_return Ok{};

@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include "client/tree/copy/copier.h"
 #include "client/tree/copy/copy_out.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/random.h"
 
 namespace skua::client {
@@ -40,7 +41,7 @@ std::string temporaryFor(const std::string& local) {
 // Devices, FIFOs and stdout: in place, in order.
 Task<Result<>> Copier::streamOut(Job job) {
     const std::string &source = job.source, &local = job.target;
-    if (options_.verify) co_return Error(Code::Invalid, local + " is not a regular file, so --verify cannot read it back");
+    if (options_.verify) co_return pathError(Code::Invalid, local + " is not a regular file, so --verify cannot read it back");
     CO_TRY_AT(source, const auto reader, co_await fs_.open(job.attributes.inode));
     const int fd = local == "-" ? ::dup(1) : ::open(local.c_str(), O_WRONLY | O_CLOEXEC);
     if (fd < 0) co_return localError(local);
@@ -94,7 +95,7 @@ Task<Result<>> Copier::checkLocal(int fd, std::string path, Sum::Value sum) {
     const auto found = co_await sumOf(back);
     co_await back.close();
     CO_TRY_OK_AT(path, found);
-    if (*found != sum) co_return Error(Code::Corrupt, path + ": the copy differs from the original");
+    if (*found != sum) co_return pathError(Code::Corrupt, path + ": the copy differs from the original");
     co_return Ok{};
 }
 

@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <cstring>
 #include "client/tree/copy/copier.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/config.h"
 #include "core/base/random.h"
 
@@ -12,7 +13,7 @@ Task<Result<>> Copier::checkRemote(InodeId inode, std::string path, Sum::Value s
     CO_TRY_AT(path, const auto reader, co_await fs_.open(inode));
     ReaderSource back(*reader);
     CO_TRY_AT(path, const Sum::Value found, co_await sumOf(back));
-    if (found != sum) co_return Error(Code::Corrupt, path + ": the copy differs from the original");
+    if (found != sum) co_return pathError(Code::Corrupt, path + ": the copy differs from the original");
     co_return Ok{};
 }
 
@@ -86,13 +87,13 @@ Task<Result<Traits>> Copier::traitsInSkua(Job job) {
 [[gnu::noinline]] Task<Result<InodeId>> Copier::otherIn(Job job) {
     std::string text;
     if (S_ISSOCK(job.attributes.mode) && !job.fromSkua())
-        co_return Error(Code::NotSupported, job.source + " is a socket, which cannot be copied");
+        co_return pathError(Code::NotSupported, job.source + " is a socket, which cannot be copied");
     if (S_ISLNK(job.attributes.mode) && job.fromSkua()) {
         CO_TRY_AT(job.source, text, co_await metadata_.readLink(job.attributes.inode));
     } else if (S_ISLNK(job.attributes.mode)) {
         text.resize(4096);
         const ssize_t n = ::readlink(job.source.c_str(), text.data(), text.size());
-        if (n <= 0) co_return Error(Code::Io, job.source + ": " + std::strerror(errno));
+        if (n <= 0) co_return pathError(Code::Io, job.source + ": " + std::strerror(errno));
         text.resize(static_cast<std::size_t>(n));
     }
     CO_TRY(const Traits traits, co_await traitsInSkua(job));

@@ -4,6 +4,7 @@
 #include <cerrno>
 #include <cstring>
 #include "client/tree/copy/copier.h"
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::client {
 
@@ -23,7 +24,7 @@ Result<std::vector<std::string>> namesIn(const std::string& dir) {
     }
     const int why = errno;
     ::closedir(d);
-    if (why != 0) return Error(fromErrno(why), dir + " cannot be read completely: " + std::strerror(why));
+    if (why != 0) return pathError(fromErrno(why), dir + " cannot be read completely: " + std::strerror(why));
     std::sort(names.begin(), names.end());
     return names;
 }
@@ -38,7 +39,7 @@ Task<> Copier::tree(Job job, u32 depth, bool lane) {
 }
 
 Task<Result<>> Copier::treeNow(Job job, u32 depth) {
-    if (depth > kMaxDepth) co_return Error(Code::TooLarge, job.source + " is nested too deeply");
+    if (depth > kMaxDepth) co_return pathError(Code::TooLarge, job.source + " is nested too deeply");
     InodeId made;
     if (job.toSkua()) {
         CO_TRY(made, co_await makeRemoteDir(job));
@@ -106,7 +107,7 @@ Task<Result<InodeId>> Copier::makeRemoteDir(Job job) {
     auto made = co_await makeDirectory(metadata_, job.dir, job.name, access);
     if (made.code() == Code::Exists) {
         CO_TRY_AT(job.target, const auto there, co_await metadata_.lookup(job.dir, job.name));
-        if (!there.inode.isDirectory()) co_return Error(Code::NotDirectory, job.target + " exists, but is not a directory");
+        if (!there.inode.isDirectory()) co_return pathError(Code::NotDirectory, job.target + " exists, but is not a directory");
         CO_TRY_OK_AT(job.target, co_await mergeRemoteDir(job, traits, there.attributes));
         made = there.attributes;
     }
@@ -163,7 +164,7 @@ Task<Result<>> Copier::makeLocalDir(Job job) {
     if (::mkdir(job.target.c_str(), 0700) != 0) {
         struct stat st;
         if (errno != EEXIST || (job.top ? stat : lstat)(job.target.c_str(), &st) != 0) co_return localError(job.target);
-        if (!S_ISDIR(st.st_mode)) co_return Error(Code::NotDirectory, job.target + " exists, but is not a directory");
+        if (!S_ISDIR(st.st_mode)) co_return pathError(Code::NotDirectory, job.target + " exists, but is not a directory");
         if (!root_ && st.st_uid != ::geteuid()) {
             unkept_.add(job.target, "the owner, mode or ACL", "the directory exists, and belongs to another user");
             co_return Ok{};

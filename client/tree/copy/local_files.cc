@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstring>
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::client {
 
@@ -12,7 +13,7 @@ constexpr int kSlots = 64;
 std::atomic<const char*> slots[kSlots];
 } // namespace
 
-Error localError(const std::string& path) { return Error(fromErrno(errno), path + ": " + std::strerror(errno)); }
+Error localError(const std::string& path) { return pathError(fromErrno(errno), path + ": " + std::strerror(errno)); }
 
 void consume(std::span<iovec>& left, std::size_t bytes) {
     for (; !left.empty() && bytes >= left[0].iov_len; left = left.subspan(1)) bytes -= left[0].iov_len;

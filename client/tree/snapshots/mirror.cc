@@ -3,6 +3,7 @@
 #include <ranges>
 #include "client/tree/snapshots/restore.h"
 #include "client/tree/snapshots/tree_sync.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/config.h"
 
 namespace skua::client {
@@ -228,9 +229,9 @@ std::string purposeOf(const SnapshotInfo& snapshot) {
 Task<Result<Promoted>> promoteMirror(Client& client, VolumeRef volume, Tally& tally) {
     CO_TRY(const SnapshotList list, co_await listSnapshots(client, volume));
     const SnapshotInfo copy = stateToPromote(list), promotion = newest(list, isPromotion);
-    if (copy.id == SnapshotId{}) co_return Error(Code::Invalid, volume.path + " has no complete copy of a mirror");
+    if (copy.id == SnapshotId{}) co_return pathError(Code::Invalid, volume.path + " has no complete copy of a mirror");
     if (promotion.id > copy.id && promotion.note == kPromoted)
-        co_return Error(Code::Exists, volume.path + " is promoted already");
+        co_return pathError(Code::Exists, volume.path + " is promoted already");
     CO_TRY(const SnapshotInfo before, co_await createSnapshotNow(client, volume, "before-promotion", kPromoting));
     CO_TRY(const bool undone, co_await restoreSnapshot(client, volume, copy, before, tally));
     CO_TRY_OK(co_await createSnapshotNow(client, volume, "promoted", kPromoted));

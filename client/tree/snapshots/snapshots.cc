@@ -1,6 +1,7 @@
 #include "client/tree/snapshots/snapshots.h"
 
 #include "client/tree/volumes.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/data/names.h"
 #include "core/data/time_name.h"
 
@@ -70,7 +71,7 @@ Task<Result<SnapshotInfo>> createSnapshot(Client& client, VolumeRef volume, std:
         if (made) co_return made;
         if (made.code() != Code::Conflict) co_return withPath(made.error(), path);
         if (attempt == kAttempts)
-            co_return Error(Code::Unavailable, volume.path + ": no snapshot was taken: " + made.error().detail);
+            co_return pathError(Code::Unavailable, volume.path + ": no snapshot was taken: " + made.error().detail);
         co_await sleepFor(client.clock, attempt * attempt * kLookAgain); // Writers get their turn.
     }
 }

@@ -3,6 +3,7 @@
 #include <ranges>
 #include "client/tree/remove.h"
 #include "client/tree/volumes.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/config.h"
 #include "core/data/name_order.h"
 #include "core/data/names.h"
@@ -117,7 +118,7 @@ Task<Result<>> TreeSync::clear(Pair& pair) {
 Task<Result<>> TreeSync::lookAndClear(Pair& pair, InodeId wanted) {
     CO_TRY(const auto attributes, co_await source_.find(wanted));
     if (attributes) pair.wanted = entryOf(pair.name, *attributes);
-    else if (!wanted.none()) co_return Error(Code::Corrupt, pair.name + ": the snapshot has the name, but not its inode");
+    else if (!wanted.none()) co_return pathError(Code::Corrupt, pair.name + ": the snapshot has the name, but not its inode");
     const auto there = co_await target_.metadata().lookup(pair.dir, pair.name);
     if (there.code() == Code::NotFound || (there && isAlias(there->inode))) co_return Ok{};
     CO_TRY_OK_AT(pair.name, there);
@@ -198,7 +199,7 @@ Task<Result<>> TreeSync::syncDirectory(Entry from, InodeId to, bool empty) {
     std::map<std::string, Pair> pairs;
     CO_TRY(std::vector<Entry> entries, co_await entriesOf(source_.client.metadata, from.inode));
     for (Entry& entry : entries) {
-        if (!entry.attributes) co_return Error(Code::Corrupt, entry.name + ": the snapshot has the name, but not its inode");
+        if (!entry.attributes) co_return pathError(Code::Corrupt, entry.name + ": the snapshot has the name, but not its inode");
         pairs[entry.name] = {to, entry.name, entry, {}};
     }
     entries.clear();

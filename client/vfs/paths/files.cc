@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <algorithm>
 #include "client/data/edit.h"
+#include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/privileges.h"
 
 namespace skua::client {
@@ -197,7 +198,7 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
 Task<Result<std::unique_ptr<FileReader>>> FileSystem::open(std::string path) {
     CO_TRY(Place place, co_await resolveExisting(client_.metadata, path, Follow::kLast));
     if (place.isDirectory()) co_return Error(Code::IsDirectory, place.path);
-    if (!place.attributes->inode.isFile()) co_return Error(Code::Invalid, place.path + " is not a regular file");
+    if (!place.attributes->inode.isFile()) co_return pathError(Code::Invalid, place.path + " is not a regular file");
     CO_TRY_AT(place.path, auto reader, co_await open(place.attributes->inode));
     co_return std::move(reader);
 }
@@ -209,7 +210,7 @@ Task<Result<std::unique_ptr<FileReader>>> FileSystem::open(InodeId inode) {
 
 Task<Result<std::string>> FileSystem::readAll(std::string path, u64 most) {
     CO_TRY(auto reader, co_await open(path));
-    if (reader->size() > most) co_return Error(Code::TooLarge, path + " has more than " + std::to_string(most) + " bytes");
+    if (reader->size() > most) co_return pathError(Code::TooLarge, path + " has more than " + std::to_string(most) + " bytes");
     std::string all(reader->size(), '\0');
     CO_TRY_AT(path, const u64 n, co_await reader->read(0, std::span<u8>(reinterpret_cast<u8*>(all.data()), all.size())));
     all.resize(n);

@@ -11,6 +11,7 @@
 
 #include <sys/stat.h>
 #include "client/vfs/paths/path.h"
+#include "client/vfs/paths/path_error.h"
 
 namespace skua::client {
 
@@ -42,7 +43,7 @@ public:
     // Whether the name, whose inode has this mode, is a symlink that must be expanded. Invalid: there have been too many.
     Result<bool> follows(u32 mode) {
         if (!S_ISLNK(mode) || (atLastName() && follow_ == Follow::kNotLast)) return false;
-        if (++links_ > kMostLinks) return Error(Code::Invalid, path_ + ": more than 40 symlinks (a loop?)");
+        if (++links_ > kMostLinks) return pathError(Code::Invalid, path_ + ": more than 40 symlinks (a loop?)");
         return true;
     }
     Result<> expand(const std::string& target) {

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <algorithm>
+#include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/path_walk.h"
 #include "core/data/names.h"
 
@@ -69,8 +70,8 @@ Task<Result<>> Paths::open(File& file, std::string path, int flags, u32 mode) {
     } else {
         if (exclusive) co_return Error(Code::Exists, path);
         if (at.node->directory()) co_return Error(Code::IsDirectory, path);
-        if (S_ISLNK(at.node->attributes.mode)) co_return Error(Code::Invalid, path + " is a symlink");
-        if (!at.node->id.isFile()) co_return Error(Code::Invalid, path + " is not a regular file");
+        if (S_ISLNK(at.node->attributes.mode)) co_return client::pathError(Code::Invalid, path + " is a symlink");
+        if (!at.node->id.isFile()) co_return client::pathError(Code::Invalid, path + " is not a regular file");
         CO_TRY_OK(co_await file.open(call_, at.node, flags));
     }
     if ((flags & O_ACCMODE) == O_WRONLY) file.bypassCache();
@@ -104,7 +105,7 @@ Task<Result<>> Paths::link(std::string existing, std::string path) {
     CO_TRY(Found to, co_await walk(path, Follow::kNotLast));
     if (to.node) co_return Error(Code::Exists, path);
     if (to.slash) co_return Error(Code::NotFound, path);
-    if (from.node->directory()) co_return Error(Code::NotPermitted, existing + " is a directory");
+    if (from.node->directory()) co_return client::pathError(Code::NotPermitted, existing + " is a directory");
     CO_TRY(const NodePtr linked, co_await vfs_.names.link(call_, from.node, to.dir, to.name));
     to.lookedUp_.push_back(linked);
     co_return Ok{};
@@ -119,7 +120,7 @@ Task<Result<>> Paths::unlink(std::string path) {
 Task<Result<>> Paths::rmdir(std::string path) {
     CO_TRY(const Found at, co_await find(path, Follow::kNotLast));
     if (!at.node->directory()) co_return Error(Code::NotDirectory, path);
-    if (at.name == ".") co_return Error(Code::Invalid, path + " does not end with a name");
+    if (at.name == ".") co_return client::pathError(Code::Invalid, path + " does not end with a name");
     co_return co_await vfs_.names.rmdir(call_, at.dir, at.name);
 }
 
@@ -135,7 +136,7 @@ Task<Result<>> Paths::rename(std::string from, std::string to, unsigned flags) {
     const auto contains = [this](const NodePtr& node, const NodePtr& dir) {
         return std::ranges::count(vfs_.nodes.upFrom(dir->id), node) > 0;
     };
-    if (contains(source.node, target.dir)) co_return Error(Code::Invalid, from + " cannot be moved into itself");
+    if (contains(source.node, target.dir)) co_return client::pathError(Code::Invalid, from + " cannot be moved into itself");
     if (contains(target.node, source.dir)) co_return Error(exchange ? Code::Invalid : Code::NotEmpty, to);
     if (source.node == target.node) co_return Ok{};
     if (target.node && !exchange && source.node->directory() != target.node->directory())
@@ -143,6 +144,11 @@ Task<Result<>> Paths::rename(std::string from, std::string to, unsigned flags) {
     CO_TRY_OK(co_await vfs_.closes.earlierSucceeded());
     const Move move{source.dir, target.dir, source.name, target.name, flags};
     co_return co_await vfs_.names.rename(move);
+}
+
+bool isSymlinkLoop(const Error& error) {
+    return error.code == Code::Invalid &&
+           (error.detail.ends_with("symlinks (a loop?)") || error.detail.ends_with(" is a symlink"));
 }
 
 } // namespace skua::vfs

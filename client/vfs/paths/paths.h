@@ -54,4 +54,7 @@ private:
     Call& call_;
 };
 
+// Whether this is one of the errors Invalid that stand for ELOOP.
+bool isSymlinkLoop(const Error& error);
+
 } // namespace skua::vfs

@@ -112,6 +112,12 @@ static void names(void) {
     IS(-ELOOP, skua_open(fs, at("d/c"), O_RDONLY | O_NOFOLLOW, 0));
     IS(0, skua_symlink(fs, "loop", at("loop")));
     IS(-ELOOP, skua_stat(fs, at("loop"), 0, &st));
+    char long_name[256] = {0};
+    memset(long_name, 'x', sizeof long_name - 1);
+    IS(0, skua_symlink(fs, "loop", at(long_name)));
+    IS(-ELOOP, skua_stat(fs, at(long_name), 0, &st));
+    IS(-ELOOP, skua_open(fs, at(long_name), O_RDONLY | O_NOFOLLOW, 0));
+    IS(0, skua_unlink(fs, at(long_name)));
     IS(0, skua_chmod(fs, at("d/c"), 0600));
     IS(0, skua_chown(fs, at("d/a"), 0, 7, (uint32_t)-1));
     IS(0, skua_set_times(fs, at("d/a"), 0, NULL, &then));
