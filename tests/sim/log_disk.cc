@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include "raft/log/segment_log.h"
 
 namespace skua::sim {
 
@@ -25,11 +26,12 @@ std::string LogDisk::recover(u64 log, u64 segment_bytes, raft::SegmentWriter::St
     for (const auto& laid : std::exchange(late_, {}))
         if (files_.contains(laid.segment)) put(laid, 0, laid.pages.size());
     if (found.scan.corrupt) return found.scan.trouble;
-    writer_.emplace(log, segment_bytes, std::move(state));
+    segmentBytes_ = segment_bytes;
+    writer_.emplace(log, raft::SegmentLogOptions().segment_bytes, std::move(state));
     writer_->startAfter(found);
     if (found.scan.unwritten.contains(newest_)) newest_ = found.last;
     drop({found.scan.unwritten.begin(), found.scan.unwritten.end()});
-    writer_->openSegment(found.next);
+    writer_->openSegment(found.next, segmentBytes_);
     files_[found.next];
     return {};
 }
@@ -42,7 +44,9 @@ void LogDisk::write(World& world, std::vector<raft::RecordToWrite> records) {
     auto fit = writer_->lay(records, laid);
     if (fit == raft::SegmentWriter::Fit::kNextSegment) {
         world.count("log segments filled");
-        writer_->openSegment(writer_->segment() + 1);
+        // As in an idle server, segments are small unless a write needs more.
+        writer_->forgetIfEmpty();
+        writer_->openSegment(writer_->segment() + 1, std::max<u64>(segmentBytes_, 2 * raft::pagesFor(raft::writeBytes(records))));
         files_[writer_->segment()];
         fit = writer_->lay(records, laid);
     }

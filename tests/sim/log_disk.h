@@ -55,7 +55,8 @@ private:
     void put(const raft::SegmentWriter::Laid& laid, std::size_t from, std::size_t bytes);
 
     std::map<u64, std::string> files_; // by number; as long as anything was written
-    u64 newest_ = 0;                   // as raft/log/newest_segment.h has it
+    u64 segmentBytes_ = 0;
+    u64 newest_ = 0; // as raft/log/newest_segment.h has it
     std::optional<raft::SegmentWriter> writer_;
     std::deque<UnderWay> underWay_;
     std::vector<raft::SegmentWriter::Laid> late_; // of the last life
