@@ -17,6 +17,7 @@ constexpr u64 kAheadLeast = 1u << 20, kAheadTimes = 4;
 constexpr u64 kStretch = 4u << 20; // so much of a block is read from one disk in a row, which costs one seek
 constexpr u64 kWholeFile = 1u << 20, kWholeFileTimes = 16; // a file up to this size is read at once if 1/16 of it is asked for
 constexpr u64 kRetryMin = 50 * kMillisecond, kRetryMax = 1 * kSecond;
+constexpr u64 kProbeAnswer = 100 * kMillisecond;
 
 std::string missingOf(Client& client, const SpanRecord& span) {
     std::string missing;
@@ -288,7 +289,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
     DiskWait wait(client_.services);
     u64 pause = kRetryMin;
     Error cause; // of the failed tries, for the message
-    bool asked_again = false;
+    bool asked_again = false, probed = false;
     for (int wrong = 0;;) {
         while (!layout_.spanAt(offset)) { CO_TRY_OK(co_await spanAt(offset)); }
         const SpanRecord* span = layout_.spanAt(offset);
@@ -347,6 +348,12 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
             // The span may be so old that repairs and drains have moved it off these disks.
             (void)co_await loadSpans(before.offset, true);
             if (const SpanRecord* now = layout_.spanAt(offset); now && now->blocks != before.blocks) continue;
+        }
+        if (passing && hopeless && !hard && client_.clock.now() < until && !tooFewLeft(client_, before, &Services::lost) &&
+            !std::exchange(probed, true)) {
+            // The disks may have come back while nobody asked them. Services::away() has sent probes.
+            co_await sleepFor(client_.clock, kProbeAnswer);
+            if (!tooFewLeft(client_, before, &Services::away)) continue;
         }
         if (passing && hopeless) co_return tooFew(client_, before, cause);
         if (passing && hard) {

@@ -11,8 +11,9 @@ namespace {
 
 constexpr u64 kHedgeCost = 20, kHedgeTokensMost = 64 * kHedgeCost;
 constexpr u64 kProbeFirst = 1 * kSecond, kProbeMost = 30 * kSecond, kTrustAnswer = 5 * kSecond;
-constexpr u64 kProbeAway = 1 * kSecond; // who is waited for no more is asked so often how it is
-constexpr u64 kAtOnce = 1 * kSecond;    // a connection that fails within it was refused; later, nobody answered
+constexpr u64 kProbeAway = 1 * kSecond;            // who is waited for no more is asked so often how it is
+constexpr u64 kAtOnce = 1 * kSecond;               // a connection that fails within it was refused; later, nobody answered
+constexpr u64 kFailureCountsAtLeast = 4 * kSecond; // Probes of a silent disk fail every 3 s.
 constexpr u64 kRefusedFor = 5 * kSecond;
 constexpr u64 kTriedAnyway = 1u << 20; // disks of releases up to level 4 may take such blocks although they report no room
 constexpr u64 kTriedUnsaid = 8u << 10; // of those, what roomIn() promises: they need no slot
@@ -97,7 +98,7 @@ void Services::answered(BlockServiceId service) {
 void Services::failed(BlockServiceId service, Monotonic since, bool refused_connection) {
     Health& h = health_[service.value];
     stats.failures++;
-    if (h.failures == 0 || since.value > h.failed.value + patience_.silent_ns) {
+    if (h.failures == 0 || since.value > h.failed.value + std::max(patience_.silent_ns, kFailureCountsAtLeast)) {
         h.failing_since = since;
         h.givenUp = false;
     }
@@ -171,7 +172,7 @@ bool Services::away(BlockServiceId service) {
     const u64 now = clock_.now().value;
     if (h.failures == 0) return false; // the registry did not hear of it: that is worth asking
     const bool dead = s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
-    if (now > h.failed.value + patience_.silent_ns) return false;
+    if (now > h.failed.value + std::max(patience_.silent_ns, kFailureCountsAtLeast)) return false;
     const u64 patience = dead || h.givenUp ? 0 : h.refuses ? patience_.refused_ns : patience_.silent_ns;
     if (now - h.failing_since.value < patience) return false;
     if (now - std::max(h.probed.value, h.failing_since.value) < kProbeAway) return true;

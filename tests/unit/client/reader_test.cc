@@ -34,7 +34,7 @@ TEST(Reader, ASilentServiceCostsLessThanASecondOnce) {
     EXPECT_LT(w.clock.now().value - again, 200 * kMillisecond);
 }
 
-TEST(Reader, AnOutageThatEndedWhileTheClientWasIdleFailsNoRead) {
+void readAfterAnOutage(u64 idle_ns) {
     World w;
     const std::string data = World::bytes(4u << 20);
     ASSERT_TRUE(w.put("/f", data));
@@ -43,11 +43,18 @@ TEST(Reader, AnOutageThatEndedWhileTheClientWasIdleFailsNoRead) {
     const u64 again = w.clock.now().value;
     ASSERT_EQ(w.get("/f").code(), Code::Io);
     EXPECT_LT(w.clock.now().value - again, kSecond) << "the next reader does not wait as well";
-    (void)w.run(sleepFor(w.clock, kMinute));
+    (void)w.run(sleepFor(w.clock, idle_ns));
     for (auto& [_, disk] : w.transport.disks) disk.fault.silent = false;
     const auto back = w.get("/f");
     ASSERT_TRUE(back) << back.error().message();
     EXPECT_TRUE(*back == data);
+}
+
+TEST(Reader, AnOutageThatEndedWhileTheClientWasIdleFailsNoRead) {
+    for (const u64 seconds : {5u, 8u, 15u, 60u}) {
+        SCOPED_TRACE(seconds);
+        readAfterAnOutage(seconds * kSecond);
+    }
 }
 
 TEST(Reader, WrongBytesNeverComeBackAndAreReported) {
