@@ -1,6 +1,7 @@
 #include "client/client.h"
 
 #include "client/data/mend.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/log.h"
 
 namespace skua::client {
@@ -133,13 +134,14 @@ Buffer Client::blockBuffer(std::size_t size) {
 }
 
 Error withPath(const Error& error, std::string_view path) {
-    Error e = error;
-    std::string detail(path);
-    if (detail.size() > kMaxDetail / 2) detail = "..." + detail.substr(detail.size() - kMaxDetail / 2 + 3);
+    if (error.detail.starts_with(path) || error.detail.starts_with("...")) return error; // It has its path already.
     // A shard knows no paths, and says "name x" instead.
     const bool only_name = error.detail.starts_with("name ") && path.contains("/" + error.detail.substr(5));
-    if (!error.detail.empty() && !only_name && error.detail.find(path) == std::string::npos) detail += ": " + error.detail;
-    e.detail = detail.substr(0, kMaxDetail);
+    const std::string reason = error.detail.empty() || only_name ? "" : ": " + error.detail;
+    constexpr std::size_t kLeastOfPath = 32;
+    const std::size_t room = kMaxDetail - std::min(reason.size(), kMaxDetail - kLeastOfPath);
+    Error e = error;
+    e.detail = (lastBytes(path, room) + reason).substr(0, kMaxDetail);
     return e;
 }
 

@@ -11,6 +11,7 @@
 #include <ctime>
 #include <filesystem>
 #include <map>
+#include "client/vfs/paths/path_error.h"
 #include "core/base/durable.h"
 #include "core/data/checksum.h"
 
@@ -119,9 +120,10 @@ Result<BackupReader> BackupReader::open(const std::string& path) {
     if (!reader.file_) return failed(path, "cannot be read");
     std::string magic, version;
     if (!reader.read(magic, kMagic.size()) || magic != kMagic)
-        return Error(Code::Invalid, path + " is not a backup of SkuaFS metadata");
+        return client::pathError(Code::Invalid, path + " is not a backup of SkuaFS metadata");
     if (!reader.read(version, kVersion.size()) || version != kVersion)
-        return Error(Code::NotSupported, path + " has a newer format than this release knows: install the release that wrote it");
+        return client::pathError(Code::NotSupported,
+                                 path + " has a newer format than this release knows: install the release that wrote it");
     TRY(const auto head, reader.frame());
     if (head.first != 'H' || !wire::decode(head.second, reader.backup_.head)) return reader.damaged("its head cannot be read");
     return reader;
@@ -180,7 +182,7 @@ Result<std::string> backupToRead(const std::string& path) {
     std::string newest;
     for (const auto& entry : fs::directory_iterator(path, ec))
         if (entry.path().extension() == kSuffix) newest = std::max(newest, entry.path().string());
-    if (newest.empty()) return Error(Code::NotFound, fmt::format("{} has no file *{}", path, kSuffix));
+    if (newest.empty()) return client::pathError(Code::NotFound, fmt::format("{} has no file *{}", path, kSuffix));
     return newest;
 }
 

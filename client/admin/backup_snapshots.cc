@@ -5,6 +5,7 @@
 #include <iomanip>
 #include <ranges>
 #include "client/tree/snapshots/snapshots.h"
+#include "client/vfs/paths/path_error.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
@@ -33,7 +34,8 @@ Result<std::string> noteOfFolder(const fs::path& folder) {
 Task<Result<client::SnapshotInfo>> snapshotIfRoom(client::Client& client, client::VolumeRef volume, std::string note) {
     CO_TRY(const client::SnapshotList list, co_await client::listSnapshots(client, volume));
     if (list.snapshots.size() >= kMostBesideBackups)
-        co_return Error(Code::TooLarge, volume.path + " has 240 snapshots or more; remove older backups, or delete snapshots");
+        co_return client::pathError(Code::TooLarge,
+                                    volume.path + " has 240 snapshots or more; remove older backups, or delete snapshots");
     co_return co_await client::createSnapshotNow(client, volume, "backup", note);
 }
 

@@ -136,8 +136,8 @@ Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place
 Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> versions, Place place, UndeleteRequest wanted) {
     if (versions.empty()) co_return pathError(Code::NotFound, place.path + " has no past versions");
     if (wanted.number > versions.size())
-        co_return Error(Code::NotFound,
-                        fmt::format("{} has only {} past versions; `skua versions` lists them", place.path, versions.size()));
+        co_return pathError(Code::NotFound,
+                            fmt::format("{} has only {} past versions; `skua versions` lists them", place.path, versions.size()));
     if (wanted.number > 0) co_return versions[wanted.number - 1];
     if (wanted.at) {
         CO_TRY(const auto holders, co_await holdersFrom(metadata, versions, place, *wanted.at));

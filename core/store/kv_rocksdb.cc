@@ -8,8 +8,6 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 #include <atomic>
-#include <cerrno>
-#include <cstring>
 #include <utility>
 #include "core/base/check.h"
 #include "core/store/rocksdb_log.h"
@@ -93,8 +91,8 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     o.env = database->files.env();
     rocksdb::DB* db = nullptr;
     const rocksdb::Status s = rocksdb::DB::Open(o, dir, &db);
-    if (s.ToString().ends_with(std::string("/LOCK: ") + std::strerror(EAGAIN)))
-        return Error(Code::Busy, "another process uses the rows in " + dir);
+    if (s.ToString().contains(" lock file: "))
+        return Error(Code::Busy, "the rows in " + dir + " cannot be locked: " + s.ToString());
     if (!s.ok()) return Error(s.IsNoSpace() ? Code::NoSpace : Code::Io, "rows in " + dir + ": " + s.ToString());
     database->db.reset(db);
     database->files.arm();

@@ -71,7 +71,7 @@ Task<Result<SnapshotInfo>> createSnapshot(Client& client, VolumeRef volume, std:
         if (made) co_return made;
         if (made.code() != Code::Conflict) co_return withPath(made.error(), path);
         if (attempt == kAttempts)
-            co_return pathError(Code::Unavailable, volume.path + ": no snapshot was taken: " + made.error().detail);
+            co_return withPath(Error(Code::Unavailable, "no snapshot was taken: " + made.error().detail), volume.path);
         co_await sleepFor(client.clock, attempt * attempt * kLookAgain); // Writers get their turn.
     }
 }
@@ -103,7 +103,8 @@ Task<Result<SnapshotInfo>> findSnapshot(Client& client, VolumeRef volume, std::s
     CO_TRY(const SnapshotList list, co_await listSnapshots(client, volume));
     const auto found = std::ranges::find(list.snapshots, name, &SnapshotInfo::name);
     if (found != list.snapshots.end()) co_return *found;
-    co_return Error(Code::NotFound, "the snapshot '" + name + "' of " + volume.path + "; `skua snapshot list` shows all");
+    co_return Error(Code::NotFound,
+                    "the snapshot '" + name + "' of " + lastBytes(volume.path, 80) + "; `skua snapshot list` shows all");
 }
 
 Task<Result<>> setSchedule(Client& client, VolumeRef volume, ScheduleChange change) {

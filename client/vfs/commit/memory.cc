@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <cstdlib>
 #include <cstring>
+#include "client/vfs/paths/path_error.h"
 #include "core/base/log.h"
 
 namespace skua::vfs {
@@ -74,8 +75,8 @@ Result<Buffer> Memory::spill(std::size_t size) {
             if (often.allow())
                 log::warn("no room for unwritten bytes folder={} error={}{}", folder, std::strerror(e ? e : errno),
                           often.skipped());
-            return Error(Code::NoSpace,
-                         folder + ": no space for changes that are not stored yet; set TMPDIR to a folder with space");
+            return client::pathError(
+                Code::NoSpace, folder + ": no space for changes that are not stored yet; set TMPDIR to a folder with space");
         }
         window->at = static_cast<u8*>(at);
         window_ = std::move(window);

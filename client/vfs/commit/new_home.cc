@@ -1,6 +1,7 @@
 #include "client/vfs/commit/new_home.h"
 
 #include <sys/stat.h>
+#include "client/vfs/paths/path_error.h"
 #include "client/vfs/vfs.h"
 #include "client/vfs/xattrs.h"
 
@@ -67,7 +68,7 @@ Task<Result<Name>> successorOf(Vfs& vfs, NodePtr dir, Name parent) {
         vfs.attributes.changed(dir);
         co_return Name{*found, parent.name + "/" + name};
     }
-    co_return Error(Code::NotFound, "the directory " + dir->name + " was removed, and its name is taken");
+    co_return client::pathError(Code::NotFound, "the directory " + dir->name + " was removed, and its name is taken");
 }
 
 // `path` begins with the file's directory.

@@ -1,5 +1,6 @@
 #include "client/vfs/paths/path.h"
 
+#include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/path_walk.h"
 #include "core/data/names.h"
 
@@ -45,7 +46,7 @@ Result<std::string> remotePath(const std::string& text) {
     std::string path = isRemote(text) ? text.substr(5) : text;
     if (path.empty() && isRemote(text)) path = "/";
     if (path.empty() || path[0] != '/')
-        return Error(Code::Invalid, "\"" + text + "\" is not a path in SkuaFS; write /dir/file or skua:/dir/file");
+        return pathError(Code::Invalid, "\"" + text + "\" is not a path in SkuaFS; write /dir/file or skua:/dir/file");
     return path;
 }
 

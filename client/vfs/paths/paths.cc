@@ -137,7 +137,8 @@ Task<Result<>> Paths::rename(std::string from, std::string to, unsigned flags) {
         return std::ranges::count(vfs_.nodes.upFrom(dir->id), node) > 0;
     };
     if (contains(source.node, target.dir)) co_return client::pathError(Code::Invalid, from + " cannot be moved into itself");
-    if (contains(target.node, source.dir)) co_return Error(exchange ? Code::Invalid : Code::NotEmpty, to);
+    if (contains(target.node, source.dir))
+        co_return client::pathError(exchange ? Code::Invalid : Code::NotEmpty, to + " contains the source");
     if (source.node == target.node) co_return Ok{};
     if (target.node && !exchange && source.node->directory() != target.node->directory())
         co_return Error(source.node->directory() ? Code::NotDirectory : Code::IsDirectory, to);

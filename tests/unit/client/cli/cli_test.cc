@@ -151,6 +151,16 @@ TEST(Errors, SayTheReasonOnceAndNoVaguerOne) {
     EXPECT_EQ(told(Error(Code::Denied, "10.0.0.1:4: key refused")), "permission denied: 10.0.0.1:4: key refused");
 }
 
+TEST(Errors, KeepTheirReasonWhateverThePath) {
+    const std::string reason = std::string(150, 'r') + "; do this";
+    const Error deep = client::withPath(Error(Code::Io, reason), "/" + std::string(255, 'd') + "/f");
+    EXPECT_TRUE(deep.detail.ends_with("d/f: " + reason)) << deep.detail;
+    EXPECT_EQ(client::withPath(Error(Code::Io, "see /var/log"), "/").detail, "/: see /var/log");
+    EXPECT_EQ(client::withPath(Error(Code::Invalid, "/f is a socket"), "/f").detail, "/f is a socket");
+    EXPECT_EQ(client::withPath(Error(Code::NotFound, "/f"), "/f").detail, "/f");
+    EXPECT_EQ(client::withPath(Error(Code::NotFound, "name f"), "/f").detail, "/f");
+}
+
 TEST(Names, AreQuotedAsGnuLsDoes) { // each of these is what `ls --quoting-style=shell-escape` prints
     for (const auto& [name, shown] :
          std::vector<std::pair<std::string, std::string>>{{"plain-name.txt", "plain-name.txt"},
