@@ -2,6 +2,7 @@
 
 #include <array>
 #include "client/api/skua.h"
+#include "client/vfs/paths/paths.h"
 
 namespace skua::api {
 
