@@ -11,7 +11,7 @@ namespace {
 
 constexpr u64 kHedgeCost = 20, kHedgeTokensMost = 64 * kHedgeCost;
 constexpr u64 kProbeFirst = 1 * kSecond, kProbeMost = 30 * kSecond, kTrustAnswer = 5 * kSecond;
-constexpr u64 kProbeAway = 1 * kSecond;            // who is waited for no more is asked so often how it is
+constexpr u64 kProbeAway = 1 * kSecond;            // The client probes a disk this often while it is away.
 constexpr u64 kAtOnce = 1 * kSecond;               // a connection that fails within it was refused; later, nobody answered
 constexpr u64 kFailureCountsAtLeast = 4 * kSecond; // Probes of a silent disk fail every 3 s.
 constexpr u64 kRefusedFor = 5 * kSecond;
