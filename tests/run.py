@@ -193,7 +193,7 @@ if args.long:
         run_all(jobs_of(suite), suites[suite][0])
 else:
     with concurrent.futures.ThreadPoolExecutor(3) as lanes:
-        for lane in [lanes.submit(run_all, map(yielding, jobs_of("sim", "fuzz", "model", "tree")), 2),
+        for lane in [lanes.submit(run_all, map(yielding, jobs_of("sim", "tree", "fuzz", "model")), 2),
                      lanes.submit(run_all, jobs_of("unit"), cores),
                      lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 4 * cores)]:
             lane.result()
