@@ -4,7 +4,7 @@
    order. After the other client has seen the directory, no batch changes it. A returned lease leaves no decision behind.
 
    Processes
-     Holder  client/meta/lease_session.cc:answered, :tree, :giveBack, :sendBatch. It may stop for any time before any line.
+     Holder  client/meta/lease_session.cc:answered, :tree, :giveBack, :takeTurn. It may stop for any time before any line.
      Shard   shard/ops/commit_batch.cc:apply, shard/sharing/leases.cc:inTheWay, :end, shard/state.cc:recallLeases. A new leader has
              forgotten the recalls.
      Time    one clock for all; the holder's margin stands for clocks that drift.

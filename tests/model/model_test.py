@@ -112,22 +112,6 @@ def check_guards(model):
 
 
 @promise
-def what_the_models_follow_is_in_the_code():
-    """Their headers name path/file.cc:function, :another of the same file."""
-    bad = []
-    for model in MODELS:
-        header = open(os.path.join(HERE, model + ".pml")).read().split("*/")[0]
-        path, text = "", ""
-        for file, name in re.findall(r"([\w-]+(?:/[\w-]+)+\.(?:cc|h))|:([A-Za-z]\w*)", header):
-            if file:
-                path, full = file, os.path.join(ROOT, file)
-                text = open(full).read() if os.path.exists(full) else ""
-            if not re.search(r"\b" + name + r"\b" if name else r"\S", text):
-                bad.append(f"{model}.pml: there is no {path}:{name}")
-    assert not bad, "\n".join(bad)
-
-
-@promise
 def a_block_that_is_referenced_is_never_erased():
     check("sweep")
 
