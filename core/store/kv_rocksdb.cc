@@ -8,6 +8,8 @@
 #include <rocksdb/table.h>
 #include <rocksdb/write_batch.h>
 #include <atomic>
+#include <cerrno>
+#include <cstring>
 #include <utility>
 #include "core/base/check.h"
 #include "core/store/rocksdb_log.h"
@@ -19,6 +21,12 @@ namespace skua::store {
 namespace {
 constexpr std::size_t kTablePrefix = 5; // a group's number and a table's letter
 rocksdb::Slice slice(std::string_view s) { return {s.data(), s.size()}; }
+
+// RocksDB gives the error of fcntl() only as text. A file system without locks answers with neither of these two.
+bool isLockedByAnother(const rocksdb::Status& status) {
+    const std::string said = status.ToString();
+    return said.contains(" lock file: ") && (said.ends_with(std::strerror(EAGAIN)) || said.ends_with(std::strerror(EACCES)));
+}
 } // namespace
 
 struct KvRocksdb::Database {
@@ -91,8 +99,7 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     o.env = database->files.env();
     rocksdb::DB* db = nullptr;
     const rocksdb::Status s = rocksdb::DB::Open(o, dir, &db);
-    if (s.ToString().contains(" lock file: "))
-        return Error(Code::Busy, "the rows in " + dir + " cannot be locked: " + s.ToString());
+    if (isLockedByAnother(s)) return Error(Code::Busy, "the rows in " + dir + " cannot be locked: " + s.ToString());
     if (!s.ok()) return Error(s.IsNoSpace() ? Code::NoSpace : Code::Io, "rows in " + dir + ": " + s.ToString());
     database->db.reset(db);
     database->files.arm();

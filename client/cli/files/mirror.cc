@@ -141,6 +141,8 @@ Result<std::unique_ptr<store::KvRocksdb>> openState(const std::string& given, co
     auto state = store::KvRocksdb::open(folder, {.memtable_bytes = 16u << 20});
     if (state) return state;
     if (state.code() == Code::Busy) return Error(Code::Busy, "another mirror of these volumes is running here");
+    if (state.code() == Code::NoSpace)
+        return client::pathError(Code::NoSpace, folder + " is on a full disk; free space, or name another folder with --state");
     return client::pathError(state.code(), folder + " cannot be opened; remove it, or name another folder with --state");
 }
 

@@ -114,6 +114,7 @@ Task<Result<>> Mirror::begin(State& state, MirrorOptions options, MirrorRound& r
     CO_TRY(const SnapshotList here, co_await listSnapshots(source_, from_));
     CO_TRY(const SnapshotList there, co_await listSnapshots(target_, to_));
     const bool interrupted = state.pending.id != SnapshotId{};
+    if (!options.overwrite) { CO_TRY_OK(co_await checkTarget(there, interrupted)); }
     // Attempts that have failed, or a lost state, leave some behind.
     for (const SnapshotInfo& one : here.snapshots)
         if (one.note == sourceNote_ && one.id != state.done.id && one.id != state.pending.id) {
@@ -128,7 +129,6 @@ Task<Result<>> Mirror::begin(State& state, MirrorOptions options, MirrorRound& r
         state = {pair, {}, {}, first, false};
         co_return store(state);
     }
-    CO_TRY_OK(co_await checkTarget(there, interrupted));
     const SnapshotInfo twin = newest(there, isCopy);
     const bool based = has(here, state.done) && twin.id == state.done_there && !options.verify;
     const bool goes_on = has(here, state.pending);

@@ -151,6 +151,17 @@ TEST_F(Mirrors, ItStopsAtAChangedTargetAndOverwritesItOnlyAfterASnapshot) {
     EXPECT_EQ(w.get("/copy/more").value(), "valuable");
 }
 
+TEST_F(Mirrors, ARefusedMirrorDeletesNoSnapshotOfAnotherOne) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(100'000)));
+    for (u64 requests = 1; w.run(w.fs.stat("/copy")).value().entries == 0; requests++) ASSERT_FALSE(round({}, requests));
+    const SnapshotId begun = client::Mirror(w.client, w.volume, w.client, copy, state).unfinished();
+    store::KvMemory other_state;
+    client::Mirror other(w.client, w.volume, w.client, copy, other_state);
+    EXPECT_EQ(w.run(other.round({}, tally)).code(), Code::Conflict);
+    expectEqualAfterARound();
+    EXPECT_EQ(last->snapshot.id, begun);
+}
+
 TEST_F(Mirrors, AChangeBySomebodyElseDuringARoundNeverEntersACompleteCopy) {
     const std::vector<std::function<void()>> changes{
         [&] { EXPECT_TRUE(w.put("/copy/intruder", "x")); }, [&] { overwrite("/copy/same", 5, "wrong"); },
