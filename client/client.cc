@@ -134,7 +134,10 @@ Buffer Client::blockBuffer(std::size_t size) {
 }
 
 Error withPath(const Error& error, std::string_view path) {
-    if (error.detail.starts_with(path) || error.detail.starts_with("...")) return error; // It has its path already.
+    const std::string& said = error.detail;
+    const bool begins_with_path = said.starts_with(path) && (said.size() == path.size() || path.ends_with('/') ||
+                                                             std::string_view(": /").contains(said[path.size()]));
+    if (path.empty() || begins_with_path || said.starts_with("...")) return error;
     // A shard knows no paths, and says "name x" instead.
     const bool only_name = error.detail.starts_with("name ") && path.contains("/" + error.detail.substr(5));
     const std::string reason = error.detail.empty() || only_name ? "" : ": " + error.detail;

@@ -159,6 +159,7 @@ TEST(Errors, KeepTheirReasonWhateverThePath) {
     EXPECT_EQ(client::withPath(Error(Code::Invalid, "/f is a socket"), "/f").detail, "/f is a socket");
     EXPECT_EQ(client::withPath(Error(Code::NotFound, "/f"), "/f").detail, "/f");
     EXPECT_EQ(client::withPath(Error(Code::NotFound, "name f"), "/f").detail, "/f");
+    EXPECT_EQ(client::withPath(Error(Code::Io, "reading failed"), "read").detail, "read: reading failed");
 }
 
 TEST(Names, AreQuotedAsGnuLsDoes) { // each of these is what `ls --quoting-style=shell-escape` prints
