@@ -4,8 +4,8 @@
     tests/check.py [PART...]            what must pass before an issue is resolved
     tests/check.py --long [PART...]     all tests at their full length
 
-A part that has passed on exactly these files is not run again, so an interrupted run goes on where it stopped. build/check and
-build/test-long have these results, and the output of each part."""
+A part that has passed on exactly these files, and has skipped no test, is not run again. So an interrupted run goes on where it
+stopped. build/check and build/test-long have these results, and the output of each part."""
 import json
 import os
 import re
@@ -140,7 +140,8 @@ def check(root, parts, chosen, goal="check"):
     try:
         for name in chosen:
             path, started = record_of(name), time.monotonic()
-            if recorded(path).get("verdict") == "passed":
+            before = recorded(path)
+            if before.get("verdict") == "passed" and not before["skips"]:
                 continue
             verdict, checks, skips = run_part(root, parts[name].commands, f"{folder}/{name}.log")
             if record_of(name) == path:
@@ -164,6 +165,9 @@ def row_of(log, verdict, checks, skips, seconds):
 
 
 def main():
+    if "--help" in sys.argv:
+        print(__doc__)
+        return 0
     goal, parts = ("test-long", LONG_PARTS) if "--long" in sys.argv else ("check", PARTS)
     chosen = " ".join(word for word in sys.argv[1:] if word != "--long").replace(",", " ").split()
     if unknown := [name for name in chosen if name not in parts]:

@@ -98,6 +98,9 @@ WITH_OTHERS := mutations upgrade
 USUAL := $(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES)))
 # It calls make for each part, with as many jobs as fit.
 IN_PARTS := MAKEFLAGS= MAKELEVEL= exec python3 tests/check.py
+ifneq ($(and $(SUITES),$(PARTS)$(filter check,$(MAKECMDGOALS))),)
+$(error SUITES does not go with PARTS or with `make check`; choose with PARTS alone, which docs/testing.md lists)
+endif
 ifeq ($(SUITES),)
 test-long: test-tools | deps-long
 	@$(IN_PARTS) --long $(PARTS)

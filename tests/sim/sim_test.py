@@ -5,7 +5,7 @@ Ends with the counts of all faults and of every PROBE: what no run of the whole 
 SKUA_SIM_SEEDS=FROM:RUNS replaces the seeds with faults, SKUA_LONG=1 makes it 2,000.
 With --choose, it prints new values for CHOSEN instead.
 """
-import collections, concurrent.futures, os, re, subprocess, sys, time
+import collections, concurrent.futures, os, re, signal, subprocess, sys, time
 
 BINARY = os.path.join(os.environ.get("SKUA_BUILD", "build/release"), "tests", "skua-sim")
 LONG = bool(os.environ.get("SKUA_LONG"))
@@ -82,6 +82,7 @@ def batch(name, queued):
     return counts, hours, all_good
 
 
+signal.signal(signal.SIGINT, signal.SIG_DFL)    # After an exception, Python would still run all queued seeds.
 if sys.argv[1:] == ["--choose"]:
     choose(batch("anything fails", start(FIRST, RUNS, []))[0])
     sys.exit(1 if failed else 0)

@@ -59,6 +59,13 @@ def variables_of_make_cannot_narrow_a_check_and_skipped_tests_are_shown():
 
 
 @promise
+def a_part_that_has_skipped_a_test_runs_again():
+    with repository() as root:
+        assert checked(root, part='echo "ok one"; echo "skip other: the machine is busy"')[0]
+        assert checked(root, part="true")[:2] == (True, ["part"])
+
+
+@promise
 def a_result_counts_only_for_the_files_that_it_was_taken_on():
     with repository() as root:
         assert checked(root, part="true")[:2] == (True, ["part"])

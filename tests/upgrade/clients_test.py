@@ -4,7 +4,7 @@ import os, re, shutil, subprocess, sys, tempfile
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", ".")]
 from harness import BUILD, ROOT, main, promise
-from releases import programs, source
+from releases import SECOND, programs, source
 
 CLIENTS, SERVERS = ("skua", "skua-fuse"), ("skua-registry", "skua-cdc", "skua-shard", "skua-blocks")
 TESTS = ("cluster/cli_test.py", "cluster/cp_test.py", "posix/semantics_test.py", "posix/promises_test.py")
@@ -36,6 +36,16 @@ def clients_of_the_previous_release_work_with_servers_of_this_tree():
 @promise
 def clients_of_this_tree_work_with_servers_of_the_previous_release():
     pass_with(ROOT, BUILD, programs())
+
+
+@promise
+def clients_of_a_lower_level_work_with_servers_of_this_tree():
+    pass_with(source(SECOND), programs(SECOND), BUILD)
+
+
+@promise
+def clients_of_this_tree_work_with_servers_of_a_lower_level():
+    pass_with(ROOT, BUILD, programs(SECOND))
 
 
 main()
