@@ -91,6 +91,8 @@ def build(*parts):
 
 slow = 8 if args.sanitized else 1
 cores = max(1, min(4, len(os.sched_getaffinity(0))))
+# Servers with sanitizers compute rather than wait. If they starve, one step of fsck takes so long that their group elects another leader.
+clusters_at_once = cores + 1 if args.sanitized else 4 * cores
 # name: (how many of its programs run at once if the suite runs by itself, seconds each may take, programs)
 suites = {
     "tree": (2, 900, [] if args.sanitized else python("tests/tree/*_test.py")),
@@ -195,7 +197,7 @@ else:
     with concurrent.futures.ThreadPoolExecutor(3) as lanes:
         for lane in [lanes.submit(run_all, map(yielding, jobs_of("sim", "tree", "fuzz", "model")), 2),
                      lanes.submit(run_all, jobs_of("unit"), cores),
-                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), 4 * cores)]:
+                     lanes.submit(run_all, single_promises(jobs_of("cluster", "posix")), clusters_at_once)]:
             lane.result()
 if interrupted.is_set():
     sys.exit("interrupted")
