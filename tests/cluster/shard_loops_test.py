@@ -75,8 +75,8 @@ def servers_with_different_numbers_of_loops_take_over_from_each_other():
         settled(c)
         c.kill("shard-0")
         c.skua("admin", "replace-server", "shard-0")
+        wait_for(lambda: "copies all rows" in c.log("shard-0"), 60, "the copy")
         settled(c)
-        assert "copies all rows" in c.log("shard-0")
         c.kill("shard-1")       # the copy is needed now
         c.skua("admin", "balance-leaders", check=False)
         assert all(has_all(c, folder) for folder in (*folders, create(c)))
