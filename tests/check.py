@@ -4,8 +4,8 @@
     tests/check.py [PART...]            what must pass before an issue is resolved
     tests/check.py --long [PART...]     all tests at their full length
 
-A part that has passed on exactly these files, and has skipped no test, is not run again. So an interrupted run goes on where it
-stopped. build/check and build/test-long have these results, and the output of each part."""
+A part that has passed on exactly these files is not run again, unless it has skipped tests and you name it. So an interrupted run
+goes on where it stopped. build/check and build/test-long have these results, and the output of each part."""
 import json
 import os
 import re
@@ -129,8 +129,9 @@ def record(path, **result):
     os.replace(path + ".new", path)
 
 
-def check(root, parts, chosen, goal="check"):
+def check(root, parts, named, goal="check"):
     """Runs the chosen parts that have not passed yet, prints the table of all, and returns whether the chosen ones have passed."""
+    chosen = named or list(parts)
     folder = os.path.join(root, "build", goal)
     os.makedirs(folder, exist_ok=True)
 
@@ -141,7 +142,7 @@ def check(root, parts, chosen, goal="check"):
         for name in chosen:
             path, started = record_of(name), time.monotonic()
             before = recorded(path)
-            if before.get("verdict") == "passed" and not before["skips"]:
+            if before.get("verdict") == "passed" and not (named and before["skips"]):
                 continue
             verdict, checks, skips = run_part(root, parts[name].commands, f"{folder}/{name}.log")
             if record_of(name) == path:
@@ -174,7 +175,7 @@ def main():
         sys.exit(f"make {goal} has no part {unknown[0]}; its parts are {', '.join(parts)}")
     if given := sorted(OTHER_RUNS & os.environ.keys()):
         sys.exit(f"make {goal} records only complete runs with the usual seeds; unset {given[0]}, or use it with `make test-long SUITES=...`")
-    return 0 if check(ROOT, parts, chosen or list(parts), goal) else 1
+    return 0 if check(ROOT, parts, chosen, goal) else 1
 
 
 if __name__ == "__main__":

@@ -23,13 +23,13 @@ def repository():
         yield root
 
 
-def checked(root, **parts):
+def checked(root, named=(), **parts):
     """Whether all parts have passed, which ones have run, and what was printed."""
     ran = Path(root, "build/ran")
     ran.unlink(missing_ok=True)
     commands = {name: check.Part(f"echo {name} >> {ran}", command, reads_manual=name != "code") for name, command in parts.items()}
     with contextlib.redirect_stdout(io.StringIO()) as said:
-        passed = check.check(root, commands, list(parts))
+        passed = check.check(root, commands, named)
     return passed, ran.read_text().split() if ran.exists() else [], said.getvalue()
 
 
@@ -59,10 +59,11 @@ def variables_of_make_cannot_narrow_a_check_and_skipped_tests_are_shown():
 
 
 @promise
-def a_part_that_has_skipped_a_test_runs_again():
+def a_part_that_has_skipped_a_test_runs_again_only_if_it_is_named():
     with repository() as root:
         assert checked(root, part='echo "ok one"; echo "skip other: the machine is busy"')[0]
-        assert checked(root, part="true")[:2] == (True, ["part"])
+        assert checked(root, part="true")[:2] == (True, [])
+        assert checked(root, named=["part"], part="true")[:2] == (True, ["part"])
 
 
 @promise
