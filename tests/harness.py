@@ -19,6 +19,8 @@ import contextlib, copy, ctypes, functools, json, os, shutil, signal, subprocess
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ.get("SKUA_BUILD") or os.path.join(ROOT, "build/release")
 OWN_PROC = ("unshare", "--pid", "--fork", "--mount-proc")     # a client that runs under this shares no memory with block servers
+# A new mount namespace has copies of other tests' mounts, which would keep their drivers running. Make it private first.
+DROP_COPIED_MOUNTS = "umount --all --no-canonicalize --internal-only --lazy --no-mtab --types fuse.skua || true"
 SANITIZED = any(name in os.path.basename(BUILD) for name in ("address", "thread"))
 LONG = bool(os.environ.get("SKUA_LONG"))
 SLACK = float(os.environ.get("SKUA_SLACK") or 0)             # seconds; see limit()

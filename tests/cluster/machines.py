@@ -10,7 +10,7 @@ it ends with `with`, or with this process.
 import os, shutil, signal, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import BUILD, ROOT, Skip, run, wait_for
+from harness import BUILD, DROP_COPIED_MOUNTS, ROOT, Skip, run, wait_for
 from two_nets import unshare
 
 DISKS, DISK_MIB = 3, 600
@@ -24,7 +24,7 @@ class Machine:
         self.name = f"node{number}"
         self.make_root()
         mounts = self.mounts(scratch)
-        begin = f"{mounts}\nhostname {self.name}\nexec chroot {self.root} sh -c 'touch /ready; exec sleep infinity'"
+        begin = f"{DROP_COPIED_MOUNTS}\n{mounts}\nhostname {self.name}\nexec chroot {self.root} sh -c 'touch /ready; exec sleep infinity'"
         self.holder = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "unshare", "-n", "-m", "-u", "-p", "--fork", "--kill-child",
                                         "--propagation", "private", "sh", "-ec", begin], stderr=subprocess.DEVNULL)
         wait_for(lambda: os.path.exists(f"{self.root}/ready") or self.holder.poll() is not None, 10, self.name)

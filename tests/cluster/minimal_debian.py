@@ -13,7 +13,7 @@ Skip says why it cannot be made here.
 import atexit, ctypes, fcntl, glob, hashlib, os, re, shutil, subprocess, sys, tempfile, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import ROOT, Skip, run
+from harness import DROP_COPIED_MOUNTS, ROOT, Skip, run
 
 CLONE_NEWNS, CLONE_NEWNET, CLONE_NEWPID = 0x00020000, 0x40000000, 0x20000000
 DEVICES = ("null", "zero", "full", "random", "urandom", "tty", "fuse")
@@ -72,6 +72,7 @@ class MinimalDebian:
         self.scratch = tempfile.mkdtemp(prefix="skua-test-debian-")
         self.first = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", sys.executable, "-c", FIRST])
         run("mount", "--make-rprivate", "/")
+        run("sh", "-c", DROP_COPIED_MOUNTS)
         run("ip", "link", "set", "lo", "up")
         # Mounted in our namespace only, so the folder outside stays empty.
         run("mount", "-t", "tmpfs", "-o", "mode=755", "scratch", self.scratch)

@@ -4,7 +4,7 @@ libmount's table exist only in the test's own mount namespace."""
 import contextlib, ctypes, functools, os, signal, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, driver, limit, main, promise, require_mount, run, wait_for
+from harness import DROP_COPIED_MOUNTS, Cluster, Skip, driver, limit, main, promise, require_mount, run, wait_for
 
 CLONE_NEWNS = 0x20000
 cleanup = contextlib.ExitStack()
@@ -16,9 +16,7 @@ def cluster():
     if os.geteuid() != 0 or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
         raise Skip("only root can make a mount namespace")
     run("mount", "-n", "--make-rprivate", "/")
-    for _, point, kind, *_ in map(str.split, open("/proc/self/mounts").readlines()):
-        if kind == "fuse.skua":  # our copies of other tests' mounts would keep their drivers running
-            run("umount", "-n", "-i", "-l", "-c", point, check=False)
+    run("sh", "-c", DROP_COPIED_MOUNTS)
     run("mount", "-n", "-t", "tmpfs", "run", "/run")
     c = cleanup.enter_context(Cluster(disks=3, shards=1))
     os.mkdir("/run/sbin")
