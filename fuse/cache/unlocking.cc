@@ -1,6 +1,8 @@
 #include "fuse/cache/unlocking.h"
 
 #include <algorithm>
+#include "core/async/loops.h"
+#include "core/base/machine.h"
 #include "fuse/kernel/callers.h"
 #include "fuse/mount.h"
 
@@ -41,6 +43,18 @@ bool anyFlushed(const OpenFiles& files, const vfs::LocksOfFile& locks, Condition
 
 bool anyReleasing(const OpenFiles& files, const vfs::LocksOfFile& locks) {
     return std::ranges::any_of(locks.byHandle, [&](const auto& one) { return !files.find(one.first); });
+}
+
+// Other loops pass large answers to the kernel (fuse/kernel/queue.h), and only then has a read ended there. A loop submits such
+// an answer after the jobs of its turn, so this waits for two turns of each.
+Task<> answersReachKernel(Loops* loops) {
+    if (!loops || loops->jobs() == 0) co_return Ok{};
+    for (int turn = 0; turn < 2; turn++) {
+        TaskGroup each;
+        for (u64 key = 0; key < kMostLoops; key++) each.spawn(loops->run([] {}, key));
+        (void)co_await each.all();
+    }
+    co_return Ok{};
 }
 
 } // namespace
@@ -114,6 +128,7 @@ Task<bool> Unlocking::stillClosing(std::shared_ptr<vfs::LocksOfFile> locks) {
         for (bool delayed = true; delayed;) {
             delayed = anyFlushed(files, *locks, [&](u64 handle) { return files.delayRelease(handle, last); });
             if (delayed && mount_.clock.now().value >= until) co_return true;
+            if (!delayed) co_await answersReachKernel(mount_.client.loops);
             auto released = locks->released.wait(mount_.clock, kQueuedRequestsArrive);
             (void)co_await released;
         }

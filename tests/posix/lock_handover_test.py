@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """A lock passes from one mount to another: it has one holder, ends with close(), and the next holder sees what the last one did.
 All calls on an open file see what other mounts commit."""
-import contextlib, errno, fcntl, itertools, mmap, os, signal, struct, sys, threading
+import concurrent.futures, contextlib, ctypes, errno, fcntl, itertools, mmap, os, signal, struct, sys, threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, main, promise, require_mount, wait_for
+from harness import Cluster, Skip, driver, main, promise, require_mount, wait_for
 
 EX, SH, UN, NB = fcntl.LOCK_EX, fcntl.LOCK_SH, fcntl.LOCK_UN, fcntl.LOCK_NB
 MIB = 1 << 20
@@ -20,7 +20,7 @@ def both_ways(name, content=bytes(4096)):
     if cluster is None:
         cluster = Cluster(disks=1, shards=2)
         cluster.wait_for_level()
-        mounts.extend((cluster.another_mount("io_uring"), cluster.another_mount("dev_fuse", "durable=fsync")))
+        mounts.extend((cluster.another_mount("io_uring", "loops=3"), cluster.another_mount("dev_fuse", "durable=fsync", "loops=3")))
     for here, there in (mounts, mounts[::-1]):
         file = f"/{name}-{next(numbers)}"
         cluster.skua("put", file, input=content)
@@ -262,6 +262,39 @@ def a_lock_is_free_although_its_release_waits_behind_reads():
                     assert free(theirs), (lock.__name__, same_mount)
                 finally:
                     later.join()
+
+
+@contextlib.contextmanager
+def data_loops_stopped(point):
+    """As on a machine that has no processor to spare for these threads of the driver."""
+    seize, interrupt, detach, any_thread = 0x4206, 0x4207, 17, 0x40000000
+    ptrace, tasks = ctypes.CDLL(None).ptrace, f"/proc/{driver(point)}/task"
+    with contextlib.ExitStack() as stopped:
+        for thread in map(int, os.listdir(tasks)):
+            with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"{tasks}/{thread}/comm") as name:
+                if name.read() != "data loop\n":
+                    continue
+                if ptrace(seize, thread, None, None) != 0:
+                    raise Skip("this user may not stop the driver's threads")
+                stopped.callback(ptrace, detach, thread, None, None)
+                ptrace(interrupt, thread, None, None)
+                os.waitpid(thread, any_thread)
+        yield
+
+
+@promise
+def a_lock_is_free_although_the_answer_to_a_read_waits_for_its_thread():
+    # Over io_uring, other requests arrive through these threads, too, so only the second mount can do without them.
+    for a, b in list(both_ways("hole", b""))[1:]:
+        os.truncate(a, MIB)
+        with opened(b) as theirs, concurrent.futures.ThreadPoolExecutor() as pool:
+            with data_loops_stopped(os.path.dirname(a)):
+                with opened(a) as mine:
+                    fcntl.flock(mine, EX)
+                    os.posix_fadvise(mine, 0, MIB, os.POSIX_FADV_WILLNEED)
+                refusal = pool.submit(refused, fcntl.flock, theirs)
+                concurrent.futures.wait([refusal], 0.3)
+            assert not refusal.result()
 
 
 @promise
