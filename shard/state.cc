@@ -266,6 +266,8 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
                 if (admitted.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
             if constexpr (std::is_same_v<Op, SwapLocks>) TRY_OK(leading_->contention.admit(op, now.age));
             if constexpr (kUsesQuota<Op>) TRY_OK(admitWithinQuota(leading_->quotas, reading, op));
+            if constexpr (Among<Op, SetAttr, SetContent, EditContent, CommitBatch>)
+                if (admitted) return leading_->access_times.admit(reading, request);
             return admitted;
         },
         request);
@@ -450,6 +452,7 @@ void Shard::started(const store::Reader& rows, raft::Time now, raft::Leader& lea
     const u64 random = leader.random().next();
     leading_->watchers = Watchers(random);
     leading_->questions = LockQuestions(random);
+    leading_->access_times = GivenAccessTimes(now.wall);
     leading_->changes = now.wall.value;
     if (config(rows)) leading_->quotas.started(rows, config_->shard);
     std::vector<std::pair<ShardId, u64>> heads;

@@ -17,6 +17,7 @@
 #include "shard/repair/disks.h"
 #include "shard/repair/repairs.h"
 #include "shard/schema.h"
+#include "shard/sharing/given_access_times.h"
 #include "shard/sharing/lock_questions.h"
 #include "shard/sharing/locks.h"
 #include "shard/sharing/visitors.h"
@@ -54,6 +55,7 @@ struct Leading {
     RootScheme root_scheme;
     locks::Contention contention;
     LockQuestions questions;
+    GivenAccessTimes access_times;
     Writers writers;
     Visitors visitors;
     Watchers watchers;

@@ -288,6 +288,21 @@ def times_are_in_order_and_final_when_close_returns():
 
 
 @promise
+def the_time_of_a_read_does_not_replace_what_another_mount_sets_later():
+    here, there = next(pairs("preserved"))
+    for name in ("set", "plain"):
+        write(f"{here}/{name}")
+    before = times(f"{there}/plain")[3]
+    for name in ("set", "plain"):
+        with open(f"{here}/{name}", "rb") as f:
+            f.read()
+    os.utime(f"{there}/set", ns=(1000, 1000))
+    wait_for(lambda: times(f"{there}/plain")[3] > before, 30, "the new atime")
+    wait_for(lambda: times(f"{here}/set")[3] == times(f"{there}/set")[3], 10, "the same time on both mounts")
+    assert times(f"{here}/set")[3] == 1000
+
+
+@promise
 def reading_does_not_change_ctime_and_respects_a_late_noatime():
     def read(path, late_flags):
         fd = os.open(path, os.O_RDONLY)

@@ -157,6 +157,70 @@ TEST(SetAttr, ChangesWhatIsGivenAndNothingElse) {
     EXPECT_EQ(w.ask(kS0, op).code(), Code::NotFound);
 }
 
+struct LateRead : testing::Test {
+    LateRead() {
+        w.level = levelFor(Feature::kGivenTimes);
+        w.advance(kSecond);
+        read = w.now().wall;
+        w.advance(kSecond);
+    }
+    void give(InodeId inode, ClientId client) {
+        SetAttr op;
+        op.inode = inode;
+        op.atime = given;
+        ASSERT_TRUE(w.ask(kS0, op, client));
+    }
+    // Bob's mount sends the time of a read. Returns the atime after that.
+    Wall arrives(InodeId inode, Wall time) {
+        SetAttr op;
+        op.inode = inode;
+        op.atime = time;
+        op.by_reading = true;
+        (void)w.ask(kS0, op, kBob);
+        return w.attributes(inode)->atime;
+    }
+    World w;
+    const InodeId f = w.file(kRoot, "f"), untouched = w.file(kRoot, "untouched");
+    const Wall given{12345};
+    Wall read;
+};
+
+TEST_F(LateRead, YieldsToAnotherClientsTimeButTheNextReadDoesNot) {
+    give(f, kAlice);
+    EXPECT_EQ(arrives(f, read), given);
+    const Wall next = w.now().wall;
+    EXPECT_EQ(arrives(f, next), next);
+}
+
+TEST_F(LateRead, CountsAfterOtherChangesAndAfterItsOwnMountsCommit) {
+    SetAttr chmod;
+    chmod.inode = untouched;
+    chmod.mode = 0600;
+    ASSERT_TRUE(w.ask(kS0, chmod, kAlice));
+    EXPECT_EQ(arrives(untouched, read), read);
+    give(f, kBob);
+    EXPECT_EQ(arrives(f, read), read);
+}
+
+TEST_F(LateRead, YieldsUnderANewLeader) {
+    give(f, kAlice);
+    w.changeLeader(kS0);
+    EXPECT_EQ(arrives(f, read), given);
+    EXPECT_EQ(arrives(untouched, read), read);
+}
+
+TEST_F(LateRead, YieldsAfterTheLeaderHasForgotten) {
+    give(f, kAlice);
+    SetAttr other;
+    other.atime = given;
+    for (u64 i = 0; i < 3 * GivenAccessTimes::kGeneration; i++) {
+        other.inode = InodeId::make(InodeType::kFile, 1'000'000 + i, kS0); // The leader notes it before it finds it missing.
+        ASSERT_EQ(w.ask(kS0, other).code(), Code::NotFound);
+    }
+    EXPECT_EQ(arrives(f, read), given);
+    EXPECT_EQ(arrives(untouched, read), read);
+}
+
 TEST(Xattrs, AreSetReadListedAndRemoved) {
     World w;
     const InodeId f = w.file(kRoot, "a");
