@@ -28,6 +28,7 @@
 #include "client/tree/snapshots/snapshots.h"
 #include "client/tree/volumes.h"
 #include "client/vfs/commit/leaving.h"
+#include "client/vfs/locks/locks.h"
 #include "core/async/signals.h"
 #include "core/base/config.h"
 #include "core/base/flags.h"
@@ -223,6 +224,12 @@ Task<bool> commitWithin(Life& life, u64 limit_ns) {
     co_return in_time;
 }
 
+// An unmount discards the RELEASE requests that wait behind reads.
+void releaseLocksOfClosedFiles(Mount& mount) {
+    for (const auto& [number, handle] : mount.openFiles.all())
+        if (handle->flushed) mount.start(vfs::releaseLocksOfHandle(mount.vfs, handle->node(), number, handle->opener()));
+}
+
 // Until the kernel hangs up or a signal comes; then everything is committed.
 Task<> live(Life& life) {
     TaskGroup all;
@@ -253,6 +260,7 @@ Task<> live(Life& life) {
         auto answered = life.session.finished().wait(life.ring, kUsersGrace);
         finished = co_await answered;
         if (finished) {
+            releaseLocksOfClosedFiles(life.mount);
             auto done = std::make_shared<Event>();
             all.spawn(life.mount.vfs.finish(done));
             auto ending = done->wait(life.ring, kLastGrace);

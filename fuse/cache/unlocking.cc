@@ -28,7 +28,7 @@ Task<std::set<u64>> changedInMemory(Mount& mount, NodePtr locked, std::set<pid_t
     co_return changed;
 }
 
-constexpr u64 kAnswerAfter = 200 * kMillisecond; // at the latest; the shard waits for ten times as long
+constexpr u64 kAnswerAfter = 200 * kMillisecond; // limits each wait; the shard waits ten times as long
 constexpr u64 kQueuedRequestsArrive = 2 * kMillisecond;
 constexpr int kRoundsOfReads = 3; // read-ahead may be queued, too, and RELEASE behind it
 
@@ -47,14 +47,24 @@ bool anyReleasing(const OpenFiles& files, const vfs::LocksOfFile& locks) {
 
 // Other loops pass large answers to the kernel (fuse/kernel/queue.h), and only then has a read ended there. A loop submits such
 // an answer after the jobs of its turn, so this waits for two turns of each.
-Task<> answersReachKernel(Loops* loops) {
-    if (!loops || loops->jobs() == 0) co_return Ok{};
+Task<> awaitTurns(Loops& loops, std::shared_ptr<Event> done) {
     for (int turn = 0; turn < 2; turn++) {
         TaskGroup each;
-        for (u64 key = 0; key < kMostLoops; key++) each.spawn(loops->run([] {}, key));
+        for (u64 key = 0; key < kMostLoops; key++) each.spawn(loops.run([] {}, key));
         (void)co_await each.all();
     }
+    done->set();
     co_return Ok{};
+}
+
+// False: a loop has not had its turns in time.
+Task<bool> answersReachKernel(Mount& mount) {
+    Loops* loops = mount.client.loops;
+    if (!loops || loops->jobs() == 0) co_return true;
+    const auto done = std::make_shared<Event>();
+    mount.start(awaitTurns(*loops, done));
+    auto waiting = done->wait(mount.clock, kAnswerAfter);
+    co_return co_await waiting;
 }
 
 } // namespace
@@ -128,7 +138,10 @@ Task<bool> Unlocking::stillClosing(std::shared_ptr<vfs::LocksOfFile> locks) {
         for (bool delayed = true; delayed;) {
             delayed = anyFlushed(files, *locks, [&](u64 handle) { return files.delayRelease(handle, last); });
             if (delayed && mount_.clock.now().value >= until) co_return true;
-            if (!delayed) co_await answersReachKernel(mount_.client.loops);
+            if (!delayed) {
+                const bool reached = co_await answersReachKernel(mount_);
+                if (!reached) co_return true;
+            }
             auto released = locks->released.wait(mount_.clock, kQueuedRequestsArrive);
             (void)co_await released;
         }

@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """A lock passes from one mount to another: it has one holder, ends with close(), and the next holder sees what the last one did.
 All calls on an open file see what other mounts commit."""
-import concurrent.futures, contextlib, ctypes, errno, fcntl, itertools, mmap, os, signal, struct, sys, threading
+import concurrent.futures, contextlib, ctypes, errno, fcntl, itertools, mmap, os, select, signal, struct, sys, threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, driver, main, promise, require_mount, wait_for
+from harness import Cluster, Skip, driver, main, promise, require_mount, run, wait_for
 
 EX, SH, UN, NB = fcntl.LOCK_EX, fcntl.LOCK_SH, fcntl.LOCK_UN, fcntl.LOCK_NB
 MIB = 1 << 20
@@ -264,12 +264,30 @@ def a_lock_is_free_although_its_release_waits_behind_reads():
                     later.join()
 
 
+@promise
+def an_unmount_frees_a_lock_whose_release_waits_behind_reads():
+    a, _ = next(both_ways("unmounted", os.urandom(MIB)))
+    for transport in ("io_uring", "dev_fuse"):
+        point = cluster.another_mount(transport)
+        ended = os.pidfd_open(driver(point))
+        with disks_stopped():
+            with opened(f"{point}/{os.path.basename(a)}") as mine:
+                fcntl.flock(mine, EX)
+                os.posix_fadvise(mine, 0, MIB, os.POSIX_FADV_WILLNEED)
+            run("fusermount3", "-u", point)
+        assert select.select([ended], [], [], 25)[0], "the driver has not ended"
+        os.close(ended)
+        with opened(a) as theirs:
+            assert not refused(fcntl.flock, theirs), transport
+
+
 @contextlib.contextmanager
 def data_loops_stopped(point):
     """As on a machine that has no processor to spare for these threads of the driver."""
     seize, interrupt, detach, any_thread = 0x4206, 0x4207, 17, 0x40000000
     ptrace, tasks = ctypes.CDLL(None).ptrace, f"/proc/{driver(point)}/task"
     with contextlib.ExitStack() as stopped:
+        found = 0
         for thread in map(int, os.listdir(tasks)):
             with contextlib.suppress(FileNotFoundError, ProcessLookupError), open(f"{tasks}/{thread}/comm") as name:
                 if name.read() != "data loop\n":
@@ -279,12 +297,16 @@ def data_loops_stopped(point):
                 stopped.callback(ptrace, detach, thread, None, None)
                 ptrace(interrupt, thread, None, None)
                 os.waitpid(thread, any_thread)
+                found += 1
+        assert found == 3
         yield
 
 
 @promise
 def a_lock_is_free_although_the_answer_to_a_read_waits_for_its_thread():
-    # Over io_uring, other requests arrive through these threads, too, so only the second mount can do without them.
+    if os.geteuid() != 0:
+        raise Skip("only root's mounts read enough ahead")
+    # The holder is the mount on /dev/fuse. Over io_uring, stopping these threads would block other requests, too.
     for a, b in list(both_ways("hole", b""))[1:]:
         os.truncate(a, MIB)
         with opened(b) as theirs, concurrent.futures.ThreadPoolExecutor() as pool:
@@ -293,7 +315,8 @@ def a_lock_is_free_although_the_answer_to_a_read_waits_for_its_thread():
                     fcntl.flock(mine, EX)
                     os.posix_fadvise(mine, 0, MIB, os.POSIX_FADV_WILLNEED)
                 refusal = pool.submit(refused, fcntl.flock, theirs)
-                concurrent.futures.wait([refusal], 0.3)
+                concurrent.futures.wait([refusal], 2.5)     # The shard gives up on a silent mount after 2 s.
+                assert not refusal.done()
             assert not refusal.result()
 
 
