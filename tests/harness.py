@@ -19,7 +19,8 @@ import contextlib, copy, ctypes, functools, json, os, shutil, signal, subprocess
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = os.environ.get("SKUA_BUILD") or os.path.join(ROOT, "build/release")
 OWN_PROC = ("unshare", "--pid", "--fork", "--mount-proc")     # a client that runs under this shares no memory with block servers
-# A new mount namespace has copies of other tests' mounts, which would keep their drivers running. Make it private first.
+# A new mount namespace has copies of other tests' mounts, which would keep their drivers running.
+# Run this only in a private namespace: it unmounts every SkuaFS mount that it sees.
 DROP_COPIED_MOUNTS = "umount --all --no-canonicalize --internal-only --lazy --no-mtab --types fuse.skua || true"
 SANITIZED = any(name in os.path.basename(BUILD) for name in ("address", "thread"))
 LONG = bool(os.environ.get("SKUA_LONG"))

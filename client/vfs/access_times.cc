@@ -37,11 +37,14 @@ bool AccessTimes::allowed(bool directory) {
 
 void AccessTimes::read(const NodePtr& node, int flags) {
     if ((flags & O_NOATIME) || client::isAlias(node->id)) return;
-    if (const auto it = waiting_.find(node->id.value); it != waiting_.end()) it->second.certain = true;
+    const auto unsent = waiting_.find(node->id.value);
+    if (unsent != waiting_.end()) unsent->second.certain = true;
+    // Another client may have set atime since, and then the shard refuses the earlier read.
+    const bool overtaken = unsent != waiting_.end() && node->attributes.ctime > unsent->second.at;
     const Wall now = vfs_.now(), before = of(*node);
     if (before.value == 0) return; // nobody has asked for its attributes yet
     if (node->dropped() || !allowed(node->directory())) return;
-    if (!(flagsNow_ & MS_STRICTATIME) && mtimeOf(*node) < before && now.value < before.value + kOld) return;
+    if (!(flagsNow_ & MS_STRICTATIME) && !overtaken && mtimeOf(*node) < before && now.value < before.value + kOld) return;
     if (node->pending()) { // it goes with the commit
         node->attributes.atime = now;
         return;
@@ -127,6 +130,7 @@ Task<> AccessTimes::send(u64 id, Semaphore& turns) {
         if (now && node && node->changed == before) vfs_.attributes.heardNow(node, *now);
         it = waiting_.find(id);
         if (it != waiting_.end() && it->second.at == *set.atime) waiting_.erase(it);
+        if (!now && node) vfs_.front.attributesChanged(*node);
     }
     turns.release();
     co_return Ok{};

@@ -289,16 +289,23 @@ def times_are_in_order_and_final_when_close_returns():
 
 @promise
 def the_time_of_a_read_does_not_replace_what_another_mount_sets_later():
-    here, there = next(pairs("preserved"))
-    for name in ("set", "plain"):
-        write(f"{here}/{name}")
-    before = times(f"{there}/plain")[3]
-    for name in ("set", "plain"):
+    def read(name):
         with open(f"{here}/{name}", "rb") as f:
             f.read()
-    os.utime(f"{there}/set", ns=(1000, 1000))
+
+    here, there = next(pairs("preserved"))
+    for name in ("set", "again", "plain"):
+        write(f"{here}/{name}")
+    before = times(f"{there}/plain")[3]
+    for name in ("set", "again", "plain"):
+        read(name)
+    for name in ("set", "again"):
+        os.utime(f"{there}/{name}", ns=(1000, 1000))
+    wait_for(lambda: times(f"{here}/set")[1] == times(f"{here}/again")[1] == 1000, 10, "the other mount's change")
+    read("again")
     wait_for(lambda: times(f"{there}/plain")[3] > before, 30, "the new atime")
-    wait_for(lambda: times(f"{here}/set")[3] == times(f"{there}/set")[3], 10, "the same time on both mounts")
+    wait_for(lambda: times(f"{there}/again")[3] > before, 15, "the time of the second read")
+    wait_for(lambda: times(f"{here}/set")[3] == times(f"{there}/set")[3], 2, "the same time on both mounts")
     assert times(f"{here}/set")[3] == 1000
 
 

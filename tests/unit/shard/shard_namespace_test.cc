@@ -202,6 +202,26 @@ TEST_F(LateRead, CountsAfterOtherChangesAndAfterItsOwnMountsCommit) {
     EXPECT_EQ(arrives(f, read), read);
 }
 
+TEST_F(LateRead, YieldsToEveryRequestThatCanSetTheTime) {
+    SetAttr touch, late;
+    SetContent replace;
+    EditContent edit;
+    touch.inode = late.inode = replace.inode = edit.inode = f;
+    touch.atime_now = late.by_reading = true;
+    replace.atime = edit.atime = given;
+    late.atime = read;
+    const ShardConfig config = *Config::get(w.kv(kS0), {});
+    const Reading alice{w.kv(kS0), w.now(), kAlice, false, config, w.keys(), nullptr, nullptr};
+    const Reading bob{w.kv(kS0), w.now(), kBob, false, config, w.keys(), nullptr, nullptr};
+    for (const Request& request :
+         std::vector<Request>{touch, replace, edit, CommitBatch{1, 1, {{read, touch}}}, CommitBatch{1, 1, {{read, edit}}}}) {
+        GivenAccessTimes times;
+        EXPECT_TRUE(times.admit(bob, late));
+        EXPECT_TRUE(times.admit(alice, request));
+        EXPECT_EQ(times.admit(bob, late).code(), Code::Conflict) << request.index();
+    }
+}
+
 TEST_F(LateRead, YieldsUnderANewLeader) {
     give(f, kAlice);
     w.changeLeader(kS0);
