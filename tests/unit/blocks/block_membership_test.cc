@@ -147,7 +147,7 @@ private:
             return wire::encode(shard::TakeGarbage::Reply{garbage});
         } else if constexpr (std::is_same_v<R, shard::DoneGarbage>) {
             done = op.blocks;
-            garbage.clear();
+            if (op.service == kDisk) garbage.clear(); // A second disk gets the same list, and may be done with it first.
             return wire::encode(Done{});
         } else if constexpr (std::is_same_v<R, shard::Fate>) {
             shard::Fate::Reply reply;
