@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <set>
 #include "core/base/log.h"
+#include "core/base/sim_check.h"
 #include "raft/messages.h"
 #include "registry/ops/apply.h"
 #include "registry/state.h"
@@ -226,6 +227,7 @@ void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& 
         auto next = nextStep(r, row, replicas, up, gone, move);
         due = due || row.members.size() < replicas; // until somebody comes
         if (!next) return true;
+        SIM_CHECK(raft::wellFormed(*next) && std::abs(std::ssize(next->voters) - std::ssize(row.members)) <= 1);
         due = true;
         const auto may = [&](const raft::Member& m) { return mayHave(r, m.server, roleOf(key.id)); };
         if (!std::ranges::all_of(next->learners, may)) return true; // its folder gets the cluster's level first

@@ -1,6 +1,7 @@
 #include "registry/state.h"
 
 #include <algorithm>
+#include "core/base/sim_check.h"
 #include "core/net/rights.h"
 #include "registry/ops/apply.h"
 
@@ -123,12 +124,18 @@ void Registry::apply(store::Transaction& t, raft::Time now, const raft::Command&
         return;
     }
     Context context{t, now, metaOf(t)};
+    const MapVersion version = context.meta.version;
+    const ServerId last_server = context.meta.last_server;
+    const BlockServiceId last_disk = context.meta.last_disk;
     if (const auto* disk = std::get_if<RegisterDisk>(&request)) unknownDisk_ = std::max(unknownDisk_, disk->id);
     out.answer = std::visit(
         [&](const auto& op) -> raft::Answer {
             using Op = std::remove_cvref_t<decltype(op)>;
             if constexpr (kLogged<Op>) {
                 auto reply = registry::apply<Op>(context, op);
+                // Clients rely on a map never going back, and blocks and groups on no id being given twice.
+                SIM_CHECK(context.meta.version >= version);
+                SIM_CHECK(context.meta.last_server >= last_server && context.meta.last_disk >= last_disk);
                 if (reply) Metas::put(t, {}, context.meta);
                 return raft::answerOf(reply);
             } else {

@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <algorithm>
 #include "core/base/probe.h"
+#include "core/base/sim_check.h"
 #include "core/data/generation.h"
 #include "core/net/rights.h"
 #include "core/wire/level.h"
@@ -368,6 +369,8 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
     // A step's refusal is remembered by its row (ops/step.cc undid the rest).
     outcome.keep = std::holds_alternative<Step>(request);
     if (!done && !outcome.keep) outcome.late.clear();
+    SIM_CHECK(std::ranges::none_of(outcome.late, [](const raft::LateAnswer& late) { return late.client == ClientId{}; }));
+    SIM_CHECK(!ctx.waits_for || std::ranges::count(ctx.sent, ctx.waits_for->to) > 0); // Otherwise the answer would never come.
     if (done && ctx.waits_for && command.request != RequestId{} && command.client != ClientId{}) {
         outbox::answerWhenTaken(ctx, *ctx.waits_for, std::move(answer.body));
     } else {

@@ -243,6 +243,7 @@ void Group::on(const GroupMessage& m, Append& a) {
     }
     if (role_ != Role::kFollower || leader_ != m.from) follow(term_, m.from);
     heardLeader();
+    told_ = {term_, told_.term == term_ ? std::max(told_.committed, a.committed) : a.committed};
     // Entries stay in memory until they are applied, and a backlog arrives faster than that. The leader will send these again.
     const std::size_t to_apply = behind() ? log_.bytesAfter(handedOut_) - log_.bytesAfter(std::min(commit_, durable_)) : 0;
     if (!entries.empty() && to_apply > 4 * options_.window_bytes) return;

@@ -16,7 +16,8 @@
 //  - after the inputs of a turn comes EndTurn: then the leader sends what was proposed, in batches.
 //  - step() is called with Tick when wakeAt() has come.
 // A restart makes a new Group from the store's records (GroupPast) and the rows; a store that forgot
-// anything must come back under another store id, as a new member.
+// anything must come back under another store id, as a new member. A store that was put back from an older copy cannot know
+// that; its leader notices, and sends the entries again.
 //
 // Times are of CLOCK_BOOTTIME; clocks may differ in rate by 10 %. Safety rests on rates for lease reads only.
 // Thread-safety: none; no clock, socket, thread or global state; the same inputs give the same effects.
@@ -73,6 +74,8 @@ public:
     const GroupLog& log() const { return log_; }
     const Members& members() const { return log_.members(); }
     Index committed() const { return commit_; }
+    // What the latest leader has called committed, also if this log does not have it yet.
+    Index knownCommitted() const { return std::max(commit_, told_.committed); }
     Index durable() const { return durable_; }
     Index applied() const { return applied_; }
     Index firstOfTerm() const { return firstOfTerm_; } // while it leads
@@ -119,6 +122,7 @@ private:
         Flow flow = Flow::kProbe;
         Index next;                                        // the next entry to send
         Index match;                                       // equal up to here, and durable there
+        Monotonic matchedAt;                               // when `match` last rose
         Index committed;                                   // it knows this
         bool probing = false;                              // a probe is under way
         std::vector<std::pair<Index, std::size_t>> flight; // Appends under way: last entry, bytes
@@ -243,6 +247,12 @@ private:
     Role role_ = Role::kFollower;
     Member leader_;
     Index commit_, handedOut_, applied_, durable_;
+    // A rightful leader has all committed entries, so this replica helps no shorter log to lead. That matters only if it has lost
+    // entries that it had acknowledged: its own log is then too short to judge candidates by.
+    struct Told {
+        Term term;
+        Index committed;
+    } told_;
     bool needsRows_, mayLead_ = true;
     // Writes under way: what the log reaches once each is durable, less what was replaced since.
     std::vector<std::pair<u64, Index>> writes_;

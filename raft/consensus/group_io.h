@@ -128,12 +128,13 @@ struct GroupEffects {
     std::vector<Entry> committed; // durable here, in order
     std::vector<Read> reads;
     std::vector<Member> snapshots; // stream the rows, as they are applied now or later, to these
+    std::vector<Member> forgetful; // these have lost entries that they had acknowledged; for the process's log
     bool install = false;          // the offered snapshot is wanted
     bool changed = false;          // role, term or leader
     Error refused;                 // of Propose, ChangeMembers, Transfer, MakeGroup, Recover
     bool nothing() const {
-        return records.empty() && sends.empty() && committed.empty() && reads.empty() && snapshots.empty() && !install &&
-               !changed;
+        return records.empty() && sends.empty() && committed.empty() && reads.empty() && snapshots.empty() && forgetful.empty() &&
+               !install && !changed;
     }
 };
 

@@ -22,6 +22,7 @@ void Group::lead(bool begins_term) {
     out_->changed = true;
     leaseGone_ = toldToStand_ = everTold_ = false;
     transfer_ = {};
+    told_ = {};
     ledSince_ = now_;
     beatAt_ = Monotonic{now_.value + options_.heartbeat_ns};
     lastAt_ = now_;
@@ -236,9 +237,17 @@ void Group::on(const GroupMessage& m, Appended& a) {
     p.leftBehind = false;
     p.needsRows = a.needs_rows;
     if (a.needs_rows) stream(m.from, p);
+    // It refuses an entry that it had acknowledged before this Append was sent. Nothing of what it has said holds any more.
+    if (!a.agrees && a.up_to <= p.match && a.up_to.value != 0 && a.sent > p.matchedAt) {
+        PROBE("a follower has lost entries that it had acknowledged");
+        out_->forgetful.push_back(m.from);
+        p.match = p.committed = Index{};
+        if (p.flow != Flow::kSnapshot) probe(p, Index{a.up_to.value + 1});
+    }
     if (a.agrees) {
         if (a.durable > p.match) {
             p.match = a.durable;
+            p.matchedAt = now_;
             p.retryAt = Monotonic{now_.value + 2 * options_.heartbeat_ns};
         }
         std::size_t done = 0;

@@ -23,6 +23,7 @@ void Group::heardLeader() {
 bool Group::promised() const { return leads() ? !leaseGone_ && now_ < leaseUntil(now_) : now_ < noVoteUntil_; }
 
 bool Group::upToDate(const AskVote& ask) const {
+    if (ask.last < told_.committed) return false;
     return std::pair(ask.last_term, ask.last) >= std::pair(log_.lastTerm(), log_.last());
 }
 
@@ -89,7 +90,7 @@ bool Group::haveMajority() const {
 void Group::count(const Member& voter) {
     if (!members().votes(voter)) return;
     votes_.insert(voter);
-    if (!haveMajority()) return;
+    if (!haveMajority() || log_.last() < told_.committed) return;
     if (role_ == Role::kPreCandidate) stand(false);
     else lead(true);
 }

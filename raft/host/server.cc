@@ -12,6 +12,15 @@ namespace skua::raft {
 namespace {
 // A turn ends when its answers are large. To learn their size, it runs the queued reads whenever one loop has so many.
 constexpr std::size_t kQueuedReads = 16;
+
+// Rows that cannot be read count as present.
+bool isEmpty(const store::Reader& rows, const std::string& prefix) {
+    bool empty = true;
+    rows.walk(prefix, wire::afterPrefix(prefix), [&](std::string_view, std::string_view) { return empty = false; });
+    empty = empty && !rows.failed();
+    rows.forgive();
+    return empty;
+}
 } // namespace
 
 Replica* Server::replicaOf(GroupId id) {
@@ -45,7 +54,12 @@ void Server::setTroubleOfAll(const std::string& why) {
 }
 
 bool Server::othersHaveAll() const {
-    return !groups_.empty() && std::all_of(groups_.begin(), groups_.end(), [](const auto& g) { return g.second->voters() > 1; });
+    // A group that has neither rows nor its first entry does not know its members, and nothing of it could be applied.
+    const store::Kv& rows = shared_.loops.mainRows();
+    const auto dispensable = [&](const auto& g) {
+        return g.second->voters() > 1 || (g.second->voters() == 0 && isEmpty(rows, prefixOf(g.first)));
+    };
+    return groups_.empty() ? isEmpty(rows, {}) : std::ranges::all_of(groups_, dispensable);
 }
 
 std::string Server::firstTrouble() const {

@@ -57,7 +57,7 @@ public:
     // The same for every group that is in the log or has rows: nothing can be appended to a damaged log.
     void setTroubleOfAll(const std::string& why);
     void discover(); // groups that have rows only
-    // There is a group, and every group that is here has other members: what is lost here is not lost.
+    // Setting the log aside loses nothing: every group has other members, or too little is left to tell and there are no rows.
     bool othersHaveAll() const;
     bool anyTrouble() const { return !firstTrouble().empty(); }
     std::string firstTrouble() const; // of a group that is down

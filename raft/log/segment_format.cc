@@ -75,6 +75,14 @@ std::optional<WriteHead> headOf(u64 log, u64 segment, std::string_view bytes) {
     return WriteHead{h.number, h.synced, kWriteHeader + h.length, h.recovered != 0};
 }
 
+std::optional<WritePlace> placeOf(std::string_view bytes) {
+    Header h;
+    if (bytes.size() < sizeof h) return std::nullopt;
+    std::memcpy(&h, bytes.data(), sizeof h);
+    if (h.magic != kMagic) return std::nullopt;
+    return WritePlace{h.log, h.segment};
+}
+
 bool isSound(std::string_view write) {
     Header h;
     std::memcpy(&h, write.data(), sizeof h);

@@ -65,6 +65,11 @@ struct WriteHead {
 };
 // Of a write of this log and segment that may begin here.
 std::optional<WriteHead> headOf(u64 log, u64 segment, std::string_view bytes);
+// Where the write that may begin here was meant to stand, whichever log that is.
+struct WritePlace {
+    u64 log = 0, segment = 0;
+};
+std::optional<WritePlace> placeOf(std::string_view bytes);
 // `write`: as many bytes as its head says.
 bool isSound(std::string_view write);
 // Visits the records of a sound write. False: one is not what its sum says, and none behind it was visited.

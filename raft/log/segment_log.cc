@@ -98,6 +98,8 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
         if (name.ends_with(".new")) ::unlink(entry.path().c_str()); // was never finished
         else if (name.starts_with("segment-")) numbers.push_back(std::strtoull(name.c_str() + 8, nullptr, 10));
     }
+    LogExtent extent = log->extentFile_.read();
+    if (options.was_written) extent.durable = std::max<u64>(extent.durable, 1);
     SegmentRecovery found;
     {
         SegmentReader reader(options.read ? options.read : [](int fd, char* to, std::size_t n, u64 at) -> i64 {
@@ -108,16 +110,17 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
             TRY(SegmentBytes segment, reader.open(number, log->pathOf(number)));
             segments.push_back(std::move(segment));
         }
-        found = recoverSegments(options.log_id, std::move(segments), log->newest_.number(), visit);
+        found = recoverSegments(options.log_id, std::move(segments), extent, visit);
     } // an open file keeps its room when it is removed
     const Scan& scan = found.scan;
     log->trouble_ = scan.trouble;
     log->suspects_ = scan.suspect;
     log->writer_.startAfter(found);
+    log->noted_ = scan.last_write;
     const bool sound = !scan.corrupt || options.in_spite_of_damage;
     if (sound) {
         // Before it goes, the newest one is another.
-        if (scan.unwritten.contains(log->newest_.number())) TRY_OK(log->newest_.name(found.last));
+        if (scan.unwritten.contains(extent.newest)) TRY_OK(log->extentFile_.write(log->writer_.extent(), true));
         log->removeFiles(log->forget({scan.unwritten.begin(), scan.unwritten.end()}), false);
     }
     const u64 next = found.next;
@@ -261,9 +264,7 @@ Task<Result<>> SegmentLog::append(std::vector<RecordToWrite> records) {
         co_return Error(Code::TooLarge, "one write of the log is larger than half a segment");
     }
     if (laid.at == 0) {
-        Result<> named = Ok{};
-        auto job = offload_.run([&] { named = newest_.name(laid.segment); });
-        co_await job;
+        const Result<> named = co_await storeExtent(true);
         if (!named) {
             failed_ = true;
             laying_.release();
@@ -287,6 +288,31 @@ Task<Result<>> SegmentLog::markSynced() {
     co_return done;
 }
 
+Task<Result<>> SegmentLog::storeExtent(bool sync) {
+    auto turn = storing_.acquire();
+    co_await turn;
+    const LogExtent extent = writer_.extent();
+    Result<> stored = Ok{};
+    auto job = offload_.run([&] { stored = extentFile_.write(extent, sync); });
+    co_await job;
+    storing_.release();
+    co_return stored;
+}
+
+void SegmentLog::noteProgress() {
+    if (!failed_ && !closing_ && noted_ < writer_.durable() && !std::exchange(noting_, true)) tasks_.spawn(storeProgress());
+}
+
+// One sync for each segment is enough to notice after a power cut that the whole segment is lost. If this fails, the file keeps
+// an earlier extent, which is still true.
+Task<> SegmentLog::storeProgress() {
+    noted_ = writer_.durable();
+    const bool sync = writer_.begun() && std::exchange(syncedIn_, writer_.segment()) != writer_.segment();
+    (void)co_await storeExtent(sync);
+    noting_ = false;
+    co_return Ok{};
+}
+
 Task<Result<>> SegmentLog::begin() {
     if (writer_.begun()) co_return Ok{};
     std::vector<RecordToWrite> nothing;
@@ -298,7 +324,9 @@ std::vector<u64> SegmentLog::closedSegments() const { return {writer_.closed().b
 
 Result<> SegmentLog::setAside(const std::vector<u64>& segments, const std::string& dir) {
     TRY_OK(durable::makeFolders(dir));
-    for (const u64 s : forget(segments)) TRY_OK(durable::rename(pathOf(s), dir / std::filesystem::path(pathOf(s)).filename()));
+    const std::vector<u64> closed = forget(segments);
+    TRY_OK(extentFile_.write(writer_.extent(), true));
+    for (const u64 s : closed) TRY_OK(durable::rename(pathOf(s), dir / std::filesystem::path(pathOf(s)).filename()));
     return Ok{};
 }
 
@@ -322,6 +350,12 @@ void SegmentLog::removeFiles(const std::vector<u64>& segments, bool keep_spare) 
 
 Task<> SegmentLog::drop(std::vector<u64> segments) {
     segments = forget(std::move(segments));
+    if (segments.empty()) co_return Ok{};
+    const Result<> stored = co_await storeExtent(true);
+    if (!stored) {
+        log::warn("old log segments stay until the next start why=\"{}\"", stored.error().message());
+        co_return Ok{};
+    }
     // Where there is no room, the blocks of one are those of the next one.
     auto job = offload_.run([&, cramped = cramped_] { removeFiles(segments, cramped); });
     co_await job;

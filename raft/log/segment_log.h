@@ -24,7 +24,7 @@
 #include "core/async/ring.h"
 #include "core/async/sync.h"
 #include "core/base/result.h"
-#include "raft/log/newest_segment.h"
+#include "raft/log/extent_file.h"
 #include "raft/log/segment_writer.h"
 
 namespace skua::raft {
@@ -34,7 +34,8 @@ struct SegmentLogOptions {
     // If not 0, segments have this size until the log is busy: a quarter of one is written within kLogBusyNs, or a write needs
     // more.
     u64 idle_segment_bytes = 0;
-    u64 log_id = 0; // drawn when the store was made
+    u64 log_id = 0;           // drawn when the store was made
+    bool was_written = false; // The store has rows, so a log without any write is damaged.
     // What a group may never forget, for the head of a segment: an encoded VoteRow.
     std::function<std::string(GroupId)> state;
     // Goes on behind damage (LogRest): what was promised there is lost, by a human's word.
@@ -65,6 +66,9 @@ public:
     // A mark of what is synced, if nothing was appended since the last write; 100 ms after the last append.
     Task<Result<>> markSynced();
     bool wantsMark() const { return writer_.wantsMark() && underWay_ == 0; }
+    // Notes in the background how far the log is durable (LogExtent), so that a start notices if its end is lost. The owner calls
+    // this with every tick; no append waits for it.
+    void noteProgress();
 
     // No room for another segment. full(): nor is there much left of this one; give it nothing more.
     bool cramped() const { return cramped_; }
@@ -87,7 +91,7 @@ private:
           dir_(std::move(dir)),
           options_(std::move(options)),
           writer_(options_.log_id, options_.segment_bytes, options_.state),
-          newest_(dir_ + ".newest", options_.log_id) {}
+          extentFile_(dir_ + ".newest", options_.log_id) {}
     std::string pathOf(u64 segment) const;
     std::string sparePath() const { return dir_ + "/spare.new"; }
     std::vector<u64> forget(std::vector<u64> segments); // those that were closed, sorted; their files are still there
@@ -95,6 +99,8 @@ private:
     Result<int> makeSegment(const std::string& path, u64 bytes) const;         // blocking: laid out, synced, open; the fd
     Task<Result<>> nextSegment(const std::vector<RecordToWrite>& records);
     Task<> prepareNext();
+    Task<Result<>> storeExtent(bool sync);
+    Task<> storeProgress();
     Task<Result<>> write(SegmentWriter::Laid laid);
 
     Ring& ring_;
@@ -104,7 +110,10 @@ private:
     std::string trouble_;
     std::set<GroupId> suspects_;
     SegmentWriter writer_;
-    NewestSegment newest_;
+    ExtentFile extentFile_;
+    Semaphore storing_{1};         // An older extent must not overwrite a newer one.
+    u64 noted_ = 0, syncedIn_ = 0; // the last write that storeProgress() has noted, and the segment for which it has synced
+    bool noting_ = false;
     int fd_ = -1, nextFd_ = -1;
     bool preparing_ = false, failed_ = false, cramped_ = false, closing_ = false;
     std::vector<int> retired_;         // fds that writes may still be under way on

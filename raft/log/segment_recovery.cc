@@ -1,21 +1,62 @@
 #include "raft/log/segment_recovery.h"
 
+#include <fmt/format.h>
 #include <algorithm>
 
 namespace skua::raft {
 
-SegmentRecovery recoverSegments(u64 log, std::vector<SegmentBytes> segments, u64 newest,
+namespace {
+
+// Only a write whose checksum holds is believed.
+std::optional<WritePlace> placeOfFirstWrite(const SegmentBytes& s) {
+    const std::string_view page = s.read(0, kLogPage);
+    const std::optional<WritePlace> place = placeOf(page);
+    const std::optional<WriteHead> head = place ? headOf(place->log, place->segment, page) : std::nullopt;
+    if (!head || head->bytes > s.size) return std::nullopt;
+    const std::string_view write = s.read(0, head->bytes);
+    return write.size() == head->bytes && isSound(write) ? place : std::nullopt;
+}
+
+// Says why the segments are not the log that FORMAT and the extent describe. The result is empty if they are.
+std::string mismatch(u64 log, const std::vector<SegmentBytes>& segments, const LogExtent& extent, const SegmentRecovery& found) {
+    for (const SegmentBytes& s : segments) {
+        if (s.size < kLogPage) {
+            if (s.number == extent.newest) return fmt::format("segment {} is empty, the last one that was written to", s.number);
+            continue;
+        }
+        const std::optional<WritePlace> place = placeOfFirstWrite(s);
+        if (place && place->log != log)
+            return fmt::format("segment {} belongs to log {:016x}, but the file FORMAT names log {:016x}", s.number, place->log,
+                               log);
+        if (place && place->segment != s.number)
+            return fmt::format("segment {} has the content of segment {}", s.number, place->segment);
+    }
+    const Scan& scan = found.scan;
+    if (scan.corrupt) return scan.trouble;
+    if (extent.newest > found.last && !found.closed.contains(extent.newest))
+        return fmt::format("segment {} is missing, the last one that was written to", extent.newest);
+    if (extent.durable > scan.last_write)
+        return fmt::format("the log ends with write {}, but writes up to {} were durable", scan.last_write, extent.durable);
+    if (extent.oldest != 0 && !scan.used.contains(extent.oldest))
+        return fmt::format("segment {} is missing or empty, the first one of the log", extent.oldest);
+    return {};
+}
+
+} // namespace
+
+SegmentRecovery recoverSegments(u64 log, std::vector<SegmentBytes> segments, const LogExtent& extent,
                                 const std::function<void(const Record&)>& visit) {
     SegmentRecovery found;
     std::sort(segments.begin(), segments.end(), [](const auto& a, const auto& b) { return a.number < b.number; });
     for (const SegmentBytes& s : segments) found.closed.insert(s.number);
     if (!segments.empty()) found.next = segments.back().number + 1;
+    std::erase_if(segments, [&](const SegmentBytes& s) { return s.number < extent.oldest; });
     Scan& scan = found.scan = scanLog(log, segments, visit);
     for (const u64 s : found.closed)
         if (!scan.unwritten.contains(s)) found.last = s;
-    if (newest > found.last && !found.closed.contains(newest) && !scan.corrupt) {
+    scan.trouble = mismatch(log, segments, extent, found);
+    if (!scan.trouble.empty() && !scan.corrupt) {
         scan.corrupt = true;
-        scan.trouble = "segment " + std::to_string(newest) + " is missing, the last one that was written to";
         for (const auto& [group, _] : scan.running) scan.suspect.insert(group);
     }
     return found;

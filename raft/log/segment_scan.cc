@@ -123,8 +123,11 @@ private:
             const Whole* w = looked_[i].writeAt(at);
             const u64 expected = scan_.last_write + 1;
             if (w && begun_ && w->number < expected) return; // cut by an earlier start: a recovered write follows
-            if (w && (!begun_ || w->number == expected)) {
+            // Once a write is known to have been durable, the log may have been cut. Until then it begins with write 1.
+            const bool begins = !begun_ && (i == 0 || scan_.synced > 0);
+            if (w && (begins || w->number == expected)) {
                 begun_ = true;
+                scan_.used.insert(s.number);
                 if (!take(s, *w)) bad(i, at, w->number);
                 scan_.last_write = w->number;
                 at = w->end();
@@ -132,7 +135,7 @@ private:
             }
             // The next write is not here. Is it in the next segment (this one was full, or a start cut the rest)?
             if (following(i, expected)) return;
-            if (!begun_ && i + 1 < looked_.size() && !w) {
+            if (!begun_ && scan_.synced > 0 && i + 1 < looked_.size()) {
                 at += kLogPage;
                 bad(i, 0, 1);
                 continue;

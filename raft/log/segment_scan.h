@@ -33,6 +33,7 @@ struct Scan {
     std::set<GroupId> suspect;      // groups that may have lost something that was promised
     std::map<GroupId, u64> running; // last running number of each group
     std::map<u64, u64> ends;        // segment -> behind its last whole write
+    std::set<u64> used;             // segments with a write that counts
     std::set<u64> unwritten;        // the last ones, if they were laid out and never written to
 };
 // `segments` in order of their numbers. Visits the records of all good writes, in order; they do not outlive the visit.

@@ -10,6 +10,19 @@ void SegmentWriter::startAfter(const SegmentRecovery& found) {
     closed_ = found.closed;
     lastWrite_ = durable_ = marked_ = found.scan.last_write;
     segment_ = found.next - 1;
+    newest_ = found.last;
+    for (const u64 segment : found.scan.used) firstWrites_[segment] = 0;
+}
+
+bool SegmentWriter::drop(u64 segment) {
+    if (closed_.erase(segment) == 0) return false;
+    firstWrites_.erase(segment);
+    return true;
+}
+
+LogExtent SegmentWriter::extent() const {
+    const bool begins = !firstWrites_.empty() && firstWrites_.begin()->second <= durable_;
+    return {.newest = newest_, .oldest = begins ? firstWrites_.begin()->first : 0, .durable = durable_};
 }
 
 void SegmentWriter::openSegment(u64 segment, u64 bytes) {
@@ -38,7 +51,8 @@ SegmentWriter::Fit SegmentWriter::lay(std::vector<RecordToWrite>& records, Laid&
     out.at = at_;
     out.pages = layOutWrite(log_, segment_, out.number, durable_, begins && first_, records);
     first_ = false;
-    if (begins) beganAt_ = out.number;
+    if (begins) firstWrites_[segment_] = beganAt_ = out.number;
+    newest_ = segment_;
     at_ += out.pages.size();
     return Fit::kHere;
 }

@@ -59,7 +59,9 @@ public:
     bool nearlyFull() const { return at_ > segmentBytes_ / 8 * 5; }
     // Nothing is appended to them any more.
     const std::set<u64>& closed() const { return closed_; }
-    bool drop(u64 segment) { return closed_.erase(segment) != 0; }
+    bool drop(u64 segment);
+    // What the next start must find. Store it durably before the first write of a segment, and before dropped segments go.
+    LogExtent extent() const;
 
 private:
     u64 log_, fullBytes_, segmentBytes_; // the last one is that of the current segment
@@ -68,7 +70,9 @@ private:
     bool open_ = false, first_ = true;
     std::map<GroupId, u64> running_;
     std::set<u64> closed_;
-    u64 beganAt_ = 0; // the first write of this segment
+    std::map<u64, u64> firstWrites_; // by segment; 0 for those that the start has found
+    u64 newest_ = 0;                 // the last segment that was given a write
+    u64 beganAt_ = 0;                // the first write of this segment
     u64 lastWrite_ = 0, durable_ = 0, marked_ = 0;
     std::set<u64> done_; // above durable_
 };

@@ -4,9 +4,12 @@
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <xxhash.h>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
+#include <fstream>
+#include <iterator>
 #include <set>
 #include "core/base/config.h"
 #include "core/base/durable.h"
@@ -24,6 +27,44 @@ Error problem(const std::string& path, const std::string& what) { return Error(C
 const std::set<std::string> kOurs = {"FORMAT",  "FORMAT.new", "LOCK",    "MEND", "log",     "rows",   "log.newest",
                                      "reserve", "lost+found", "suspect", "map",  "map.new", "REBUILD"};
 
+// The first line of FORMAT is the checksum of all others. It is a comment, because earlier releases keep unknown keys when they
+// change the file, but no comments.
+constexpr std::string_view kSumLine = "# sum = ";
+
+std::string withSum(std::string_view lines) {
+    return std::string(kSumLine) + toHex(XXH3_64bits(lines.data(), lines.size())) + "\n" + std::string(lines);
+}
+
+// Whether the file has a checksum. Corrupt: it has a wrong one.
+Result<bool> checkSum(const std::string& path) {
+    std::ifstream file(path, std::ios::binary);
+    const std::string text(std::istreambuf_iterator<char>(file), {});
+    if (!text.starts_with(kSumLine)) return false;
+    if (text == withSum(text.substr(text.find('\n') + 1))) return true;
+    Error damaged(Code::Corrupt);
+    damaged.detail = path +
+                     " does not match its checksum; nothing was changed. Put back a copy of the file, or move the whole folder "
+                     "away if other servers have its groups. If you have edited the file, remove its first line";
+    return damaged;
+}
+
+Result<> writeFormat(const std::string& folder, const Config& format) {
+    return durable::writeFile(folder + "/FORMAT", withSum(format.text()));
+}
+
+// A server makes its rows before its log. With new, empty rows it would forget all that was cut from the log.
+Result<> checkRowsAreThere(const std::string& folder) {
+    std::error_code ec;
+    const bool cut = !std::filesystem::is_empty(folder + "/log", ec) && !ec &&
+                     !std::filesystem::exists(folder + "/log/segment-000000000001", ec);
+    if (!cut || std::filesystem::exists(folder + "/rows/CURRENT", ec)) return Ok{};
+    Error lost(Code::Corrupt);
+    lost.detail = folder +
+                  "/rows/CURRENT is missing, and the log has only the latest changes; nothing was changed. Put the rows back, or "
+                  "move the whole folder away if other servers have its groups";
+    return lost;
+}
+
 } // namespace
 
 Result<DataDir> DataDir::open(const std::string& path, const std::string& kind, const std::string& name, ClusterId cluster) {
@@ -32,6 +73,7 @@ Result<DataDir> DataDir::open(const std::string& path, const std::string& kind, 
     if (std::filesystem::exists(format_path)) {
         TRY(const Config there, Config::load(format_path));
         TRY_OK(folderFormat(path, there.stored("format")));
+        TRY_OK(checkSum(format_path));
     }
     TRY_OK(durable::makeFolders(path));
     const std::string lock_path = path + "/LOCK";
@@ -62,7 +104,7 @@ Result<DataDir> DataDir::open(const std::string& path, const std::string& kind, 
         fresh.set("cluster", toHex(cluster.value));
         fresh.set("name", name);
         fresh.set("log", toHex(log));
-        TRY_OK(durable::writeFile(format_path, fresh.text()));
+        TRY_OK(writeFormat(path, fresh));
     }
     TRY(const Config format, Config::load(format_path));
     auto same = [&](const char* key, const std::string& want) -> Result<> {
@@ -75,6 +117,7 @@ Result<DataDir> DataDir::open(const std::string& path, const std::string& kind, 
     TRY_OK(same("cluster", toHex(cluster.value)));
     TRY_OK(same("name", name));
     TRY(dir.log_, fromHex(format.stored("log")));
+    TRY_OK(checkRowsAreThere(path));
     dir.heir_ = format.stored("heir");
     dir.hold_.held = format.stored("hold") == "yes";
     if (const auto said = fromHex(format.stored("hold_said"))) dir.hold_.said = Wall{*said};
@@ -84,9 +127,16 @@ Result<DataDir> DataDir::open(const std::string& path, const std::string& kind, 
 
 Result<> DataDir::change(const std::function<void(Config&)>& edit) {
     const std::lock_guard alone(*changing_);
+    TRY_OK(checkSum(path_ + "/FORMAT"));
     TRY(Config format, Config::load(path_ + "/FORMAT"));
     edit(format);
-    return durable::writeFile(path_ + "/FORMAT", format.text());
+    return writeFormat(path_, format);
+}
+
+Result<> DataDir::addChecksum() {
+    TRY(const bool has_one, checkSum(path_ + "/FORMAT"));
+    if (has_one) return Ok{};
+    return change([](Config&) {});
 }
 
 Result<> DataDir::raiseFormat(u32 level) {
@@ -139,9 +189,9 @@ Result<> DataDir::setAside() {
     Config old = format;
     old.set("log", format.stored("aside"));
     old.set("aside", "");
-    TRY_OK(durable::writeFile(aside + "/FORMAT", old.text())); // so that a human may put all of it back
+    TRY_OK(writeFormat(aside, old)); // so that a human may put all of it back
     format.set("aside", "");
-    return durable::writeFile(path_ + "/FORMAT", format.text());
+    return writeFormat(path_, format);
 }
 
 Result<> DataDir::mendLog(bool due) {

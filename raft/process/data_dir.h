@@ -1,6 +1,7 @@
 // DataDir: the folder of a metadata process: FORMAT (kind, format, cluster, name, log id, heir), LOCK (the pid of
 // who has it), log/ and rows/. A folder of another cluster or kind, or one in use, is refused with a message that names
 // both. So is one whose format this build does not know (core/base/folder_format.h), and then nothing in it changes.
+// The same holds if FORMAT does not match its checksum, or if rows/ is gone and the log cannot replace it.
 #pragma once
 
 #include <sys/types.h>
@@ -42,6 +43,8 @@ public:
     // Room that is given up where there is no other (room_watch.h).
     std::string reservePath() const { return path_ + "/reserve"; }
     u64 logId() const { return log_; }
+    // Gives the FORMAT of an earlier release a checksum. Call it when the log has shown that logId() is right.
+    Result<> addChecksum();
     u32 format() const { return format_; }
     // From now on only releases that know this level open the folder; durable when it returns. It never falls.
     Result<> raiseFormat(u32 level);

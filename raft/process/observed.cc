@@ -14,7 +14,7 @@ std::string nameOf(GroupId group) {
 }
 } // namespace
 
-net::Observed observed(const Server& server, const std::string& role, Moment now) {
+net::Observed observed(const Server& server, const LagWatch& lag, const std::string& role, Moment now) {
     net::Observed all;
     all.troubles = server.troubles();
     auto add = [&](const char* name, const char* help, double value,
@@ -41,6 +41,8 @@ net::Observed observed(const Server& server, const std::string& role, Moment now
          [](const GroupStatus& g) { return g.applied.value; });
     each("skua_group_unapplied_entries", "Changes in this server's log that are not applied yet",
          [](const GroupStatus& g) { return g.last.value - std::min(g.last.value, g.applied.value); });
+    each("skua_group_behind_seconds", "For how long this copy of the group has not caught up with a leader",
+         [&](const GroupStatus& g) { return lag.secondsBehind(g.group); });
     for (const GroupStatus& g : groups)
         if (!g.trouble.empty()) all.troubles.push_back(fmt::format("The group {} is down here: {}", nameOf(g.group), g.trouble));
     if (server.low()) all.troubles.push_back("The disk of this server is almost full.");

@@ -3,10 +3,11 @@
 
 #include "core/net/monitor.h"
 #include "raft/host/server.h"
+#include "raft/process/lag_watch.h"
 
 namespace skua::raft {
 
 // `role`: "shard".
-net::Observed observed(const Server& server, const std::string& role, Moment now);
+net::Observed observed(const Server& server, const LagWatch& lag, const std::string& role, Moment now);
 
 } // namespace skua::raft

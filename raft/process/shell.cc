@@ -25,6 +25,7 @@
 #include "raft/process/cache_size.h"
 #include "raft/process/cluster_level.h"
 #include "raft/process/host_rows.h"
+#include "raft/process/lag_watch.h"
 #include "raft/process/map_file.h"
 #include "raft/process/observed.h"
 #include "raft/process/presence.h"
@@ -126,6 +127,8 @@ public:
         const u64 began = ring_.now().value;
         if (dir_.logIsToBeMended()) TRY_OK(mendLog());
         SegmentLogOptions options = logOptions([this](GroupId g) { return server_->voteRow(g); });
+        server_->discover();
+        options.was_written = std::ranges::any_of(server_->appliedIndexes(), [](const auto& g) { return g.second.value > 0; });
         if (room_.sparesDisk()) options.idle_segment_bytes = kIdleSegmentBytes;
         TRY(log_, SegmentLog::open(ring_, offload_, dir_.logPath(), options, [&](const Record& record) {
                 if (!ours(record.group)) {
@@ -138,7 +141,6 @@ public:
             }));
         if (!log_->trouble().empty()) {
             log::error("log damaged {}", log_->trouble());
-            server_->discover();
             // What was promised may be lost with it: as a new store it has promised nothing, and the others have all.
             if (server_->othersHaveAll()) {
                 log_.reset();
@@ -154,6 +156,8 @@ public:
             // One member: nobody else has what was lost. The group stays down rather than forget a promise.
             // Nor can the others go on: nothing is appended behind damage.
             server_->setTroubleOfAll("its log is damaged (" + log_->trouble() + "); docs/recovery.md says how to repair it");
+        } else if (const Result<> summed = dir_.addChecksum(); !summed) {
+            log::warn("FORMAT stays without a checksum why=\"{}\"", summed.error().message());
         }
         log::info("recovered records={} foreign={} groups={} bytes={} ms={}", records, foreign, server_->appliedIndexes().size(),
                   bytes, (ring_.now().value - began) / kMillisecond);
@@ -493,6 +497,7 @@ private:
                     "this machine's clock differs by more than a minute from most others; set it. Until then, other servers lead "
                     "its groups");
             }
+            log_->noteProgress();
             if (log_->wantsMark() && !log_->full() && ring_.now().value - lastAppend_.value >= 50 * kMillisecond) {
                 auto marked = co_await log_->markSynced();
                 if (!marked) log::warn("log mark failed why=\"{}\"", marked.error().message());
@@ -507,7 +512,7 @@ private:
     }
     Task<> tellWatchers() {
         while (!stopping_) {
-            net::Observed seen = observed(*server_, role_.kind, now());
+            net::Observed seen = observed(*server_, lag_, role_.kind, now());
             network_.observe(seen.samples);
             monitor_.publish(std::move(seen));
             Sleep nap(ring_, toNextMultiple(ring_.now(), net::kObserveNs));
@@ -524,6 +529,8 @@ private:
             co_await nap;
             // Without its folder RocksDB fails at a flush, for good; what it has in memory can be read until then.
             if (!log_->trouble().empty() || room_.folderLost()) continue;
+            lag_.look(*server_, directory_.map(), dir_.logId(), ring_.now());
+            server_->setTrouble("lag", lag_.trouble());
             server_->freeLeftGroups(now(), directory_.map(), effects_); // the next tick carries that out
             // Who has a new group too is in flushed rows from the start: a start that finds no log asks that.
             const auto applied = server_->appliedIndexes();
@@ -578,6 +585,7 @@ private:
     Presence presence_;
     ClusterLevel level_;
     MapFile map_;
+    LagWatch lag_;
     std::unique_ptr<HostRows> rows_;
     store::KvRocksdb* kv_ = nullptr; // of rows_
     std::unique_ptr<RowsUpkeep> upkeep_;

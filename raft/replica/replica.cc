@@ -4,6 +4,7 @@
 #include <algorithm>
 #include "core/base/log.h"
 #include "core/base/probe.h"
+#include "core/base/sim_check.h"
 #include "raft/replica/backup.h"
 #include "raft/replica/leader_effects.h"
 
@@ -195,6 +196,11 @@ void Replica::take(Moment now, GroupEffects& effects, Effects& out) {
     shared_.log.add(id_, effects.records, effects.write);
     for (auto& s : effects.sends)
         if (!std::holds_alternative<KeepEntries>(s.message.body) || rows_.has(Feature::kKeptEntries)) hold(std::move(s));
+    for (const Member& member : effects.forgetful)
+        out.said.push_back(
+            fmt::format("group {}: server {} has lost log entries that it had acknowledged, and gets them again. Was its folder "
+                        "put back from an older copy?",
+                        id_.value, member.server.value));
     const bool more = !effects.committed.empty();
     for (Entry& entry : effects.committed) unapplied_.push_back(std::move(entry));
     if (more) applyDue(now, out);
@@ -227,6 +233,7 @@ void Replica::received(Moment now, GroupMessage&& m, Effects& out) {
 
 void Replica::durable(Moment now, u64 write, Effects& out) {
     if (!group_) return;
+    SIM_CHECK(write >= durable_);
     durable_ = write;
     (void)step(now, Durable{write}, out);
     // The group is made where its first entry is on the disk; where it has one member, when that is applied.
@@ -330,6 +337,7 @@ void Replica::applyToRows() {
 void Replica::takeOutcomes(Moment now, Effects& out) {
     const Outcomes outcomes = std::exchange(outcomes_, {});
     for (const ReplicaRows::Effect& effect : outcomes.effects) {
+        SIM_CHECK(!unapplied_.empty() && unapplied_.front().index <= rows_.applied().index);
         const Entry& entry = unapplied_.front();
         if (entry.kind == EntryKind::kMembers) shutOut_.insert(rows_.applied().shut_out.begin(), rows_.applied().shut_out.end());
         touch();
@@ -352,6 +360,7 @@ void Replica::resumeApplying(Moment now, Effects& out) {
 
 void Replica::tellGroupOfRows(Moment now, Effects& out) {
     if (!group_) return;
+    SIM_CHECK(rows_.applied().index <= std::min(group_->committed(), group_->durable()));
     roleOf(now, out);
     (void)step(now, RowsApplied{rows_.applied().index}, out);
 }
@@ -418,6 +427,7 @@ void Replica::roleOf(Moment now, Effects& out) {
     if (leading_ && (!group_->leads() || group_->needsRows() || group_->term() != led_))
         stopLeading(Error::notLeader(group_->leader().server), &out);
     if (leading_ || !group_->leads() || group_->needsRows() || rows_.applied().index < group_->firstOfTerm()) return;
+    SIM_CHECK(rows_.applied().term == group_->term()); // The machine sees all that earlier leaders have committed.
     leading_ = true;
     led_ = group_->term();
     touch();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "core/base/probe.h"
+#include "core/base/sim_check.h"
 #include "raft/consensus/group_log.h"
 #include "raft/replica/replies.h"
 
@@ -20,6 +21,7 @@ ReplicaRows::ReplicaRows(store::Kv& kv, GroupId group, std::unique_ptr<StateMach
 }
 
 void ReplicaRows::installed(const Applied& applied) {
+    SIM_CHECK(applied.index >= applied_.index && applied.term >= applied_.term);
     applied_ = applied;
     level_ = GroupLevel::get(reader_, {}).value_or(LevelRow{}).level;
     appliedBytes_.clear();
@@ -58,6 +60,8 @@ bool ReplicaRows::applyCommand(store::Transaction& t, const Entry& entry, bool c
 }
 
 ReplicaRows::Done ReplicaRows::apply(const Entry& entry, Effect& effect, bool cached_only) {
+    SIM_CHECK(entry.index.value == applied_.index.value + 1);
+    SIM_CHECK(entry.term >= applied_.term && entry.age >= applied_.age);
     store::Transaction t(reader_);
     const AppliedUpTo up_to{entry.index, entry.term, std::max(entry.wall, applied_.wall), entry.age};
     std::optional<Applied> other; // if more than up_to changes
@@ -98,6 +102,7 @@ ReplicaRows::Done ReplicaRows::apply(const Entry& entry, Effect& effect, bool ca
         case EntryKind::kLevel: {
             LevelRow row;
             if (!wire::decodeRow(entry.payload.value, row) || row.level <= level) break;
+            SIM_CHECK(row.level == level + 1);
             level = row.level;
             GroupLevel::put(t, {}, row);
             break;

@@ -1,6 +1,7 @@
 #include "raft/replica/rows_receiver.h"
 
 #include "core/base/probe.h"
+#include "core/base/sim_check.h"
 #include "core/wire/key.h"
 #include "raft/replica/replica_rows.h"
 #include "raft/replica/rows_sender.h"
@@ -25,6 +26,7 @@ RowsReceiver::Written RowsReceiver::discard(GroupId group, const Applied& now_ap
 RowsReceiver::Written RowsReceiver::begin(Moment now, const SnapshotMessage& m, const Applied& now_applied, Applied offered,
                                           Frames& frames) {
     PROBE("a snapshot is installed");
+    SIM_CHECK(offered.index >= now_applied.index && !flushing(m.group));
     if (const Written marked = discard(m.group, now_applied, m.number); marked != Written::kYes) return marked;
     Installation in;
     in.from = m.from;

@@ -1,5 +1,6 @@
 #include "shard/names/entries.h"
 #include "core/base/probe.h"
+#include "core/base/sim_check.h"
 #include "core/data/names.h"
 #include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
@@ -18,11 +19,13 @@ void touch(const Context& ctx, Dir& dir) { dir.row.mtime = dir.row.ctime = ctx.s
 
 void gains(Context& ctx, Dir& dir, const std::string& name, InodeId target) {
     if (dir.row.directory->order != Order::kNone) Ordered::put(ctx.rows, {dir.id, order::keyOf(name, target)}, {target});
+    SIM_CHECK(!dir.row.directory->closed && target != dir.id);
     dir.row.directory->entries++;
     if (target.isDirectory()) dir.row.nlink++;
 }
 void loses(Context& ctx, Dir& dir, const std::string& name, InodeId target) {
     if (dir.row.directory->order != Order::kNone) Ordered::erase(ctx.rows, {dir.id, order::keyOf(name, target)});
+    SIM_CHECK(dir.row.directory->entries > 0 && dir.row.nlink >= (target.isDirectory() ? 3 : 2)); // invariant 3
     dir.row.directory->entries--;
     if (target.isDirectory()) dir.row.nlink--;
 }

@@ -2,6 +2,7 @@
 #include <sys/stat.h>
 #include <algorithm>
 #include "core/base/probe.h"
+#include "core/base/sim_check.h"
 #include "shard/content/contents.h"
 #include "shard/content/small_contents.h"
 #include "shard/names/entries.h"
@@ -67,11 +68,13 @@ Result<Inode> loadOpenDirectory(const ShardConfig& config, const store::Reader& 
 }
 
 void store(Context& ctx, InodeId id, const Inode& row) {
+    SIM_CHECK(isHere(ctx.config, id) && id.isDirectory() == row.directory.has_value());
     recount(ctx, Inodes::get(ctx.rows, {id}), &row);
     Inodes::put(ctx.rows, {id}, row);
 }
 
 void add(Context& ctx, InodeId id, const Inode& row) {
+    SIM_CHECK(isHere(ctx.config, id) && id.isDirectory() == row.directory.has_value());
     recount(ctx, std::nullopt, &row);
     Inodes::put(ctx.rows, {id}, row, /*fresh=*/!id.isDirectory()); // A reservation gives out each id only once.
 }
@@ -155,6 +158,7 @@ void reconsider(Context& ctx, InodeId id) {
     if (!id.wellFormed() || !isHere(ctx.config, id)) return;
     auto row = Inodes::get(ctx.rows, {id});
     if (!row || keptAlive(ctx, id, *row)) return;
+    SIM_CHECK(!row->directory || row->directory->entries == 0); // invariant 1
     // The inode first; what it held follows in bounded steps.
     remove(ctx, id);
     if (id.isFile()) locks::forget(ctx, id);

@@ -1,5 +1,6 @@
 #include "shard/names/outbox.h"
 #include "core/base/probe.h"
+#include "core/base/sim_check.h"
 #include "shard/names/expiry.h"
 
 namespace skua::shard {
@@ -7,6 +8,7 @@ namespace skua::shard {
 namespace outbox {
 
 void send(Context& ctx, ShardId to, const OutboxMessage& message, bool answer_waits) {
+    SIM_CHECK(to != ctx.config.shard);
     OutboxHead head = OutboxHeads::get(ctx.rows, {to}).value_or(OutboxHead{});
     const OutboxKey key{to, ++head.last};
     OutboxHeads::put(ctx.rows, {to}, head);

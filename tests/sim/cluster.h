@@ -48,7 +48,7 @@ struct Cluster {
     void leadWalls();  // All servers' clocks are ten minutes ahead, and are corrected ten seconds later.
     void fillOne();    // the disk of some metadata process, for a while
     void breakOne();   // it writes nothing any more, until a human sees to it
-    void flipOne();    // a byte in the log of some metadata process, or the last segment goes: it finds out when it starts
+    void flipOne();    // a byte in the log of some metadata process, or whole writes go: it finds out when it starts
     void spoilOne();   // rows of some group on one of its members: what is on the disk cannot be read any more
     // Only one member of some group has all of the log, and that one loses its rows.
     void cornerOne(u64 least_lag_ns = 2 * kSecond);

@@ -64,10 +64,10 @@ void Cluster::flipOne() {
     if (replicas == 1 || !m.up() || !mended() || m.log.empty()) return;
     fell(m);
     if (world.random.oneIn(3)) {
-        const auto lost = m.log.loseNewest();
+        const auto lost = m.log.loseWrites(world.now());
         if (!lost) return;
-        world.count("fault last segment of a log missing");
-        world.tell("{} has lost the last segment of its log segment={}", m.name, *lost);
+        world.count("fault durable writes of a log lost");
+        world.tell("{} has lost writes of its log: {}", m.name, *lost);
         return;
     }
     const auto flip = m.log.flip(world);

@@ -112,6 +112,8 @@ void Host::begin() {
         machine_.wipe();
         server_ = makeServer();
         (void)readLog();
+    } else if (machine_.log.lostWrites()) {
+        world_.fail(machine_.name + " has lost durable writes of its log, and does not notice it");
     }
     server_->begin(now(), effects_);
     rowsAreDurable();
@@ -385,6 +387,7 @@ void Host::tick() {
         host.server_->tick(host.now(), host.effects_);
         host.noteLeads();
         Machine& m = host.machine_;
+        if (m.lives % 2 == 0) m.log.noteProgress(); // In other lives, a power cut takes these notes back.
         if (m.log.wantsMark() && m.room != Machine::Room::kNone && m.broken == Machine::Broken::kNo &&
             host.world_.now() >= host.lastWrote_ + 50 * kMillisecond)
             host.writeLog(0, {}, 300 * kMicrosecond);

@@ -20,7 +20,7 @@ std::string LogDisk::recover(u64 log, u64 segment_bytes, raft::SegmentWriter::St
                              const std::function<void(const raft::Record&)>& visit) {
     std::vector<raft::SegmentBytes> segments;
     for (const auto& [number, bytes] : files_) segments.emplace_back(number, bytes);
-    const raft::SegmentRecovery found = raft::recoverSegments(log, std::move(segments), newest_, visit);
+    const raft::SegmentRecovery found = raft::recoverSegments(log ^ wrongId_, std::move(segments), extent_, visit);
     writer_.reset();
     underWay_.clear();
     for (const auto& laid : std::exchange(late_, {}))
@@ -29,10 +29,11 @@ std::string LogDisk::recover(u64 log, u64 segment_bytes, raft::SegmentWriter::St
     segmentBytes_ = segment_bytes;
     writer_.emplace(log, raft::SegmentLogOptions().segment_bytes, std::move(state));
     writer_->startAfter(found);
-    if (found.scan.unwritten.contains(newest_)) newest_ = found.last;
-    drop({found.scan.unwritten.begin(), found.scan.unwritten.end()});
+    if (found.scan.unwritten.contains(extent_.newest)) noteProgress();
+    for (const u64 s : found.scan.unwritten)
+        if (writer_->drop(s)) files_.erase(s);
     writer_->openSegment(found.next, segmentBytes_);
-    files_[found.next];
+    files_[found.next].resize(raft::kLogPage);
     return {};
 }
 
@@ -47,12 +48,12 @@ void LogDisk::write(World& world, std::vector<raft::RecordToWrite> records) {
         // As in an idle server, segments are small unless a write needs more.
         writer_->forgetIfEmpty();
         writer_->openSegment(writer_->segment() + 1, std::max<u64>(segmentBytes_, 2 * raft::pagesFor(raft::writeBytes(records))));
-        files_[writer_->segment()];
+        files_[writer_->segment()].resize(raft::kLogPage);
         fit = writer_->lay(records, laid);
     }
     if (fit != raft::SegmentWriter::Fit::kHere)
         world.fail(fmt::format("a write of {} bytes is too large for the log", raft::writeBytes(records)));
-    if (laid.at == 0) newest_ = laid.segment;
+    if (laid.at == 0) noteProgress();
     underWay_.push_back(std::move(u));
 }
 
@@ -109,6 +110,7 @@ void LogDisk::drop(const std::vector<u64>& segments) {
             files_.erase(s);
             std::erase_if(there_, [&](const There& t) { return t.segment == s; });
         }
+    noteProgress();
 }
 
 std::size_t LogDisk::bytes() const {
@@ -127,12 +129,28 @@ std::optional<LogDisk::Flip> LogDisk::flip(World& world) {
     return flip;
 }
 
-std::optional<u64> LogDisk::loseNewest() {
-    const u64 newest = newest_;
-    if (std::none_of(there_.begin(), there_.end(), [&](const There& t) { return t.segment == newest; })) return std::nullopt;
-    files_.erase(newest);
-    std::erase_if(there_, [&](const There& t) { return t.segment == newest; });
-    return newest;
+std::optional<std::string> LogDisk::loseWrites(u64 choice) {
+    if (there_.empty() || there_.back().segment != extent_.newest) return std::nullopt;
+    const There last = there_.back();
+    extent_.durable = last.number;
+    std::string& newest = files_[last.segment];
+    there_.clear();
+    lost_ = true;
+    switch (choice % 6) {
+        case 0: newest.clear(); return "its last segment is empty";
+        case 1: newest.assign(newest.size(), '\0'); return "its last segment is all zeros";
+        case 2: newest.resize(last.at); return "its last write is cut off";
+        case 3:
+            wrongId_ = 1;
+            extent_ = {};
+            return "its id in FORMAT is wrong";
+        case 4:
+            if (extent_.oldest == 0) break;
+            files_.erase(extent_.oldest);
+            return "its first segment is missing";
+    }
+    files_.erase(last.segment);
+    return "its last segment is missing";
 }
 
 } // namespace skua::sim

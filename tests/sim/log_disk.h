@@ -31,6 +31,7 @@ public:
 
     std::vector<u64> closed() const;
     bool begun() const { return writer_->begun(); }
+    void noteProgress() { extent_ = writer_->extent(); }
     void drop(const std::vector<u64>& segments);
 
     bool empty() const { return files_.empty(); }
@@ -40,8 +41,10 @@ public:
         u64 segment = 0, at = 0;
     };
     std::optional<Flip> flip(World& world);
-    // The file of the last segment that was written to is gone. None: nothing is in it yet.
-    std::optional<u64> loseNewest();
+    // Loses durable writes in one of several ways, after the log has noted them, and says how. None: the last segment has no
+    // write yet.
+    std::optional<std::string> loseWrites(u64 choice);
+    bool lostWrites() const { return lost_; }
 
 private:
     struct UnderWay {
@@ -56,7 +59,9 @@ private:
 
     std::map<u64, std::string> files_; // by number; as long as anything was written
     u64 segmentBytes_ = 0;
-    u64 newest_ = 0; // as raft/log/newest_segment.h has it
+    bool lost_ = false;
+    raft::LogExtent extent_; // as raft/log/extent_file.h has it
+    u64 wrongId_ = 0;        // the bits that are wrong in the log's id, as FORMAT has it
     std::optional<raft::SegmentWriter> writer_;
     std::deque<UnderWay> underWay_;
     std::vector<raft::SegmentWriter::Laid> late_; // of the last life

@@ -6,6 +6,7 @@
 #include "tests/sim/editors.h"
 #include "tests/sim/intruder.h"
 #include "tests/sim/lockers.h"
+#include "tests/sim/older_copy.h"
 #include "tests/sim/photographers.h"
 #include "tests/sim/stranding.h"
 #include "tests/sim/tenants.h"
@@ -173,6 +174,7 @@ private:
             strander_->self = strander_;
             strander_->tasks.spawn(strandLeader(cluster_, *strander_));
         }
+        if (options_.seed % 16 == 10 && chaos_.crashes && cluster_.replicas > 1 && !options_.rush) putBackOlderCopy(cluster_);
         if (options_.seed % 16 == 1 && !options_.calm && !options_.rush) cluster_.leadWalls();
         // The follower lags for so long that it needs rows, which the leader then does not have.
         if (options_.seed % 8 == 5 && chaos_.crashes && !options_.rush)
@@ -486,7 +488,8 @@ const std::vector<std::string>& mustHappen() {
                                               "fault metadata disk broken",
                                               "a broken disk ended its process",
                                               "fault flipped byte in a log",
-                                              "fault last segment of a log missing",
+                                              "fault durable writes of a log lost",
+                                              "fault folder put back from an older copy",
                                               "damaged log set aside",
                                               "fault rows lost",
                                               "fault leader stranded",

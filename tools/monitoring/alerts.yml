@@ -20,6 +20,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has a damaged copy of the metadata group {{ $labels.group }}"
+      - alert: SkuaCopyBehind
+        expr: skua_group_behind_seconds > 60
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The copy of the metadata group {{ $labels.group }} on {{ $labels.instance }} does not catch up with a leader"
       - alert: SkuaMetadataDiskFull
         expr: skua_metadata_disk_low == 1
         for: 5m

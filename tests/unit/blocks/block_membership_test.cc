@@ -607,6 +607,9 @@ TEST_F(MembershipTest, TheScrubContinuesWhereItWas) {
     for (u32 n : {0, 1, 3}) ASSERT_TRUE(write(n, *disk().store, 16 * kPage));
     const ScrubState state{blockId(1), 0, {}};
     ASSERT_TRUE(saveScrubState(dir, state));
+    std::fstream(dir + "/scrub").seekp(std::string_view("read = ").size()) << '7';
+    EXPECT_EQ(loadScrubState(dir).read, BlockId{}) << "a damaged position begins the round again";
+    ASSERT_TRUE(saveScrubState(dir, state));
     join(0, 14 * kDay); // the next one is read a minute later
     ASSERT_TRUE(soon([&] { return !cluster.bad.empty(); }));
     EXPECT_EQ(cluster.bad, std::vector<BlockId>{blockId(2)});

@@ -120,6 +120,58 @@ TEST(DataDir, OpensEveryFormatSinceTheFirstReleaseAndKeepsItsNumberUntilItIsRais
     std::filesystem::remove_all(path);
 }
 
+class FormatSum : public testing::Test {
+protected:
+    void SetUp() override {
+        std::filesystem::remove_all(path);
+        ASSERT_TRUE(open());
+        sound = filesOf(path).at(format);
+    }
+    void TearDown() override { std::filesystem::remove_all(path); }
+    Result<DataDir> open() const { return DataDir::open(path, "shard", "shard-0", ClusterId{7}); }
+
+    const std::string path = testing::TempDir() + "/data_dir_sum_" + std::to_string(::getpid()), format = path + "/FORMAT";
+    std::string sound;
+};
+
+TEST_F(FormatSum, NoWrongByteChangesWhatTheFileSays) {
+    const u64 log = open()->logId();
+    for (std::size_t at = 0; at < sound.size(); at++) {
+        std::string damaged = sound;
+        damaged[at] ^= 1;
+        std::ofstream(format) << damaged;
+        const auto before = filesOf(path);
+        const auto dir = open();
+        if (at < std::string_view("# sum = ").size() && dir) EXPECT_EQ(dir->logId(), log); // It is only a comment now.
+        else EXPECT_FALSE(dir) << damaged;
+        EXPECT_EQ(filesOf(path), before);
+    }
+}
+
+TEST_F(FormatSum, AFileThatAnEarlierReleaseHasWrittenIsOpenedAndGetsOne) {
+    const auto rewritten = Config::load(format);
+    std::ofstream(format) << rewritten->text();
+    ASSERT_NE(filesOf(path).at(format), sound);
+    auto dir = open();
+    ASSERT_TRUE(dir) << dir.error().message();
+    ASSERT_TRUE(dir->addChecksum());
+    EXPECT_EQ(filesOf(path).at(format), sound);
+}
+
+TEST(DataDir, MissingRowsAreRefusedUnlessTheLogHasAllChanges) {
+    const std::string path = testing::TempDir() + "/data_dir_rows_" + std::to_string(::getpid());
+    std::filesystem::remove_all(path);
+    const auto open = [&] { return DataDir::open(path, "shard", "shard-0", ClusterId{7}); };
+    ASSERT_TRUE(open());
+    std::filesystem::create_directories(path + "/log");
+    EXPECT_TRUE(open());
+    std::ofstream(path + "/log/segment-000000000001") << "all changes";
+    EXPECT_TRUE(open());
+    std::filesystem::rename(path + "/log/segment-000000000001", path + "/log/segment-000000000002");
+    EXPECT_EQ(open().code(), Code::Corrupt);
+    std::filesystem::remove_all(path);
+}
+
 TEST(DataDir, AFolderOfALaterReleaseIsRefusedWithBothNumbersAndStaysAsItIs) {
     const std::string path = testing::TempDir() + "/data_dir_later_" + std::to_string(::getpid());
     std::filesystem::remove_all(path);

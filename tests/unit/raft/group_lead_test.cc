@@ -5,6 +5,60 @@
 namespace skua::raft {
 namespace {
 
+// --- a store that was put back from an older copy ---------------------------------------------------------------
+
+class OlderCopyTest : public GroupTest {
+protected:
+    // The leader and `forgetful` commit "lost" without `behind`. Then `forgetful` goes back to the time before.
+    void SetUp() override {
+        first = lead(3);
+        forgetful = other(first);
+        behind = other(first, forgetful);
+        const auto disk = nodes[forgetful].disk;
+        const LogBase rows = nodes[forgetful].rows;
+        cutOff(behind);
+        propose(first, "lost");
+        run(2 * kBeat);
+        ASSERT_TRUE(has(first, "lost"));
+        crash(forgetful);
+        nodes[forgetful].disk = disk;
+        nodes[forgetful].rows = rows;
+        nodes[forgetful].applied.clear();
+        start(forgetful);
+    }
+    u32 first = 0, forgetful = 0, behind = 0;
+};
+
+TEST_F(OlderCopyTest, AFollowerGetsAgainWhatItHadAcknowledged) {
+    run(4 * kBeat);
+    EXPECT_TRUE(has(forgetful, "lost"));
+    propose(first, "next");
+    run(kBeat);
+    EXPECT_TRUE(has(first, "next"));
+    EXPECT_EQ(leader(), first);
+}
+TEST_F(OlderCopyTest, AFollowerThatHasHeardItsLeaderHelpsNoShorterLogToLead) {
+    cut.insert({forgetful, first}); // The leader does not learn what it lacks.
+    run(2 * kBeat);
+    crash(first);
+    cut.clear();
+    run(10 * kE);
+    EXPECT_EQ(leader(), 0u);
+    start(first);
+    run(10 * kE);
+    EXPECT_TRUE(has(forgetful, "lost") && has(behind, "lost"));
+}
+TEST_F(GroupTest, ALateRefusalTakesNoAcknowledgementBack) {
+    const u32 l = lead(3), f = other(l);
+    Appended refusal;
+    refusal.sent = Monotonic{clock};
+    propose(l, "a");
+    run(kBeat);
+    refusal.up_to = g(l).log().last();
+    tell(f, l, g(l).term().value, refusal);
+    for (const Group::Lag& lag : g(l).followers()) EXPECT_EQ(lag.durable, g(l).log().last());
+}
+
 // --- leases and reads -----------------------------------------------------------------------------------------
 
 TEST_F(GroupTest, ALeaseCountsFromTheSendingOfTheHeartbeat) {

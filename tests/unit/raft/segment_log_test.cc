@@ -202,6 +202,72 @@ TEST(SegmentFormat, RandomBytesAreNoLog) {
     }
 }
 
+// One life of a log after the other, each of which a power cut ends soon: in a write, or while old segments are removed.
+class PowerCuts {
+public:
+    explicit PowerCuts(u64 seed) : random_(seed) {}
+    // Returns what the start complains of.
+    std::string live() {
+        std::vector<SegmentBytes> segments;
+        for (const auto& [number, bytes] : files_) segments.emplace_back(number, bytes);
+        const SegmentRecovery found = recoverSegments(kLog, std::move(segments), extent_, [](const Record&) {});
+        if (found.scan.corrupt) return found.scan.trouble;
+        if (found.scan.last_write < acknowledged_) return "an acknowledged write is lost";
+        SegmentWriter writer(kLog, kBytes, {});
+        writer.startAfter(found);
+        if (found.scan.unwritten.contains(extent_.newest)) extent_ = writer.extent();
+        for (const u64 s : found.scan.unwritten)
+            if (writer.drop(s)) files_.erase(s);
+        begin(writer, found.next);
+        for (u64 n = random_.oneIn(2) ? 0 : random_.below(5); n > 0; n--) {
+            const SegmentWriter::Laid laid = lay(writer);
+            files_[laid.segment].replace(laid.at, laid.pages.size(), laid.pages);
+            writer.finished(acknowledged_ = laid.number);
+            if (random_.oneIn(2)) extent_ = writer.extent();
+        }
+        if (writer.begun() && random_.oneIn(2)) cutPartly(writer);
+        for (u64 n = random_.below(3); n > 0; n--) tear(lay(writer));
+        return {};
+    }
+
+private:
+    static constexpr u64 kBytes = 4 * kLogPage;
+    void begin(SegmentWriter& writer, u64 segment) {
+        writer.openSegment(segment);
+        files_[segment].assign(kBytes, '\0');
+    }
+    SegmentWriter::Laid lay(SegmentWriter& writer) {
+        std::vector<RecordToWrite> records{{RecordKind::kEntry, kA, 0, std::string(random_.between(1, 6000), 'e')}};
+        SegmentWriter::Laid laid;
+        while (writer.lay(records, laid) != SegmentWriter::Fit::kHere) begin(writer, writer.segment() + 1);
+        if (laid.at == 0) extent_ = writer.extent();
+        return laid;
+    }
+    void cutPartly(SegmentWriter& writer) {
+        const std::set<u64> closed = writer.closed();
+        for (const u64 s : closed) writer.drop(s);
+        extent_ = writer.extent();
+        for (auto s = closed.begin(); s != closed.end() && !random_.oneIn(3); ++s) files_.erase(*s);
+    }
+    void tear(const SegmentWriter::Laid& laid) {
+        const u64 fate = random_.below(3); // whole, in some sectors, or not at all
+        for (std::size_t at = 0; at < laid.pages.size() && fate != 2; at += 512)
+            if (fate == 0 || random_.oneIn(2)) files_[laid.segment].replace(laid.at + at, 512, laid.pages, at, 512);
+    }
+
+    Random random_;
+    std::map<u64, std::string> files_;
+    LogExtent extent_;
+    u64 acknowledged_ = 0;
+};
+
+TEST(SegmentFormat, PowerCutsInARowNeverMakeASoundLogLookDamaged) {
+    for (u64 seed = 1; seed <= 3000; seed++) {
+        PowerCuts log(seed);
+        for (int life = 0; life < 8; life++) ASSERT_EQ(log.live(), "") << "seed " << seed << ", life " << life;
+    }
+}
+
 // --- on a disk ---------------------------------------------------------------------------------------------
 
 class SegmentLogTest : public testing::Test {
@@ -225,7 +291,8 @@ protected:
         SegmentLogOptions options;
         options.segment_bytes = 64 << 10;
         options.idle_segment_bytes = idle;
-        options.log_id = kLog;
+        options.log_id = id;
+        options.was_written = has_rows;
         options.state = [this](GroupId) { return vote; };
         options.allocate = [this](int fd, u64 bytes) {
             struct stat st;
@@ -250,7 +317,8 @@ protected:
         return runBlocking(*ring, log.append(std::move(records)));
     }
     std::string dir, vote;
-    u64 idle = 0;
+    u64 idle = 0, id = kLog;
+    bool has_rows = false;
     std::atomic<bool> full = false;  // the disk: nothing new is allocated
     u64 unreadable = ~0ull;          // at this byte of every segment the disk refuses
     std::vector<std::string> states; // found at the start
@@ -436,6 +504,94 @@ TEST_F(SegmentLogTest, AMissingLastSegmentIsDamageNotATear) {
         std::filesystem::remove(dir + ".newest");
         got.clear();
     }
+}
+
+class LostWritesTest : public SegmentLogTest {
+protected:
+    // Three lives, each of which writes one segment.
+    void SetUp() override {
+        for (int life = 0; life < 3; life++) {
+            const auto log = open(got);
+            for (int i = 0; i < 3; i++) ASSERT_TRUE(append(*log, kA, "entry"));
+            log->noteProgress();
+        }
+    }
+    std::string segment(int number) const { return dir + "/segment-00000000000" + std::to_string(number); }
+    void overwrite(int number, std::size_t at, const std::string& bytes) const {
+        std::fstream(segment(number), std::ios::in | std::ios::out | std::ios::binary).seekp(static_cast<long>(at)) << bytes;
+    }
+    // A second start must still notice it: the first one has removed nothing.
+    void expectDamage(const std::string& words) {
+        for (int start = 0; start < 2; start++) {
+            const auto log = open(got);
+            EXPECT_NE(log->trouble().find(words), std::string::npos) << log->trouble();
+            EXPECT_FALSE(append(*log, kA, "more"));
+        }
+    }
+    std::vector<std::string> got;
+};
+
+TEST_F(LostWritesTest, AnEmptiedLastSegmentIsDamage) {
+    std::filesystem::resize_file(segment(3), 0);
+    expectDamage("segment 3 is empty");
+}
+TEST_F(LostWritesTest, AZeroedLastSegmentIsDamage) {
+    overwrite(3, 0, std::string(64 << 10, '\0'));
+    expectDamage("ends with write 6, but writes up to 9 were durable");
+}
+TEST_F(LostWritesTest, ALastSegmentThatWasCutShortIsDamage) {
+    std::filesystem::resize_file(segment(3), 2 * kLogPage);
+    expectDamage("ends with write 8");
+}
+TEST_F(LostWritesTest, AMissingFirstSegmentIsDamage) {
+    std::filesystem::remove(segment(1));
+    expectDamage("segment 1 is missing or empty");
+}
+TEST_F(LostWritesTest, ASegmentUnderAnotherNameIsDamage) {
+    std::filesystem::copy_file(segment(2), segment(4));
+    expectDamage("segment 4 has the content of segment 2");
+}
+TEST_F(LostWritesTest, TheSegmentsOfAnotherLogAreDamage) {
+    id ^= 1;
+    expectDamage("belongs to log 000000000000004d, but the file FORMAT names log 000000000000004c");
+    id ^= 1;
+    got.clear();
+    EXPECT_EQ(open(got)->trouble(), "");
+    EXPECT_EQ(got.size(), 9u);
+}
+TEST_F(LostWritesTest, ALogThatIsGoneWithItsExtentIsDamageIfTheStoreHasRows) {
+    std::filesystem::remove_all(dir);
+    std::filesystem::remove(dir + ".newest");
+    has_rows = true;
+    expectDamage("ends with write 0");
+}
+TEST_F(LostWritesTest, AnEarlierReleaseMayGoOnWithTheLogAndCutIt) {
+    std::string stale;
+    std::getline(std::ifstream(dir + ".newest"), stale, '\0');
+    {
+        const auto log = open(got);
+        ASSERT_TRUE(runBlocking(*ring, log->begin()));
+        (void)runBlocking(*ring, log->drop(log->closedSegments()));
+    }
+    const std::size_t second_line = stale.find('\n') + 1; // It would have written only the first one.
+    std::fstream(dir + ".newest", std::ios::in | std::ios::out).seekp(static_cast<long>(second_line))
+        << stale.substr(second_line);
+    EXPECT_EQ(open(got)->trouble(), "");
+    std::filesystem::remove(segment(4));
+    expectDamage("segment 4 is missing");
+}
+TEST_F(LostWritesTest, SegmentsThatAPowerCutKeptFromBeingRemovedAreNotRead) {
+    std::filesystem::copy_file(segment(2), dir + "/kept");
+    {
+        const auto log = open(got);
+        ASSERT_TRUE(runBlocking(*ring, log->begin()));
+        (void)runBlocking(*ring, log->drop(log->closedSegments()));
+    }
+    std::filesystem::rename(dir + "/kept", segment(2));
+    overwrite(2, 0, std::string(3 * kLogPage, 'x')); // as if an earlier power cut had torn all its writes
+    const auto log = open(got);
+    EXPECT_EQ(log->trouble(), "");
+    EXPECT_EQ(log->closedSegments(), (std::vector<u64>{2, 4}));
 }
 
 // Crashes around the making of segments: what is gone then was never written to.
