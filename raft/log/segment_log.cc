@@ -99,6 +99,7 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
         else if (name.starts_with("segment-")) numbers.push_back(std::strtoull(name.c_str() + 8, nullptr, 10));
     }
     LogExtent extent = log->extentFile_.read();
+    if (options.in_spite_of_damage) extent.oldest = 0; // Older segments may have come back from a backup.
     if (options.was_written) extent.durable = std::max<u64>(extent.durable, 1);
     SegmentRecovery found;
     {
@@ -352,7 +353,13 @@ Task<> SegmentLog::drop(std::vector<u64> segments) {
     segments = forget(std::move(segments));
     if (segments.empty()) co_return Ok{};
     const Result<> stored = co_await storeExtent(true);
+    // A full disk may refuse even that. The old extent must not stay, because it names segments that go now.
+    Result<> removed = Ok{};
     if (!stored) {
+        auto removal = offload_.run([&] { removed = durable::remove(dir_ + ".newest"); });
+        co_await removal;
+    }
+    if (!removed) {
         log::warn("old log segments stay until the next start why=\"{}\"", stored.error().message());
         co_return Ok{};
     }

@@ -26,8 +26,10 @@ std::string mismatch(u64 log, const std::vector<SegmentBytes>& segments, const L
         }
         const std::optional<WritePlace> place = placeOfFirstWrite(s);
         if (place && place->log != log)
-            return fmt::format("segment {} belongs to log {:016x}, but the file FORMAT names log {:016x}", s.number, place->log,
-                               log);
+            return fmt::format(
+                "segment {} belongs to log {:016x}, but the file FORMAT names log {:016x}; if that is a mistake, correcting it "
+                "loses nothing",
+                s.number, place->log, log);
         if (place && place->segment != s.number)
             return fmt::format("segment {} has the content of segment {}", s.number, place->segment);
     }

@@ -41,8 +41,10 @@ std::string LagWatch::trouble() const {
     if (count == 0) return {};
     const std::string groups = count == 1 ? "a metadata group" : fmt::format("{} metadata groups", count);
     if (!led)
-        return fmt::format("It has heard no leader of {} for {} s. Check that the other members run, and can reach this server.",
-                           groups, longest_ns / kSecond);
+        return fmt::format(
+            "It has been behind in {} for {} s, and hears no leader. Check that the other members run, and can reach this "
+            "server.",
+            groups, longest_ns / kSecond);
     return fmt::format(
         "It has been behind the leader of {} for {} s. Wait if its log says that it copies rows; otherwise check its disk and "
         "its "

@@ -21,8 +21,9 @@ class MapFile {
 public:
     MapFile(Ring& ring, Offload& offload, const DataDir& folder, net::Gate& gate)
         : ring_(ring), offload_(offload), folder_(folder), gate_(gate) {}
-    void load();                       // gives the gate its stored list; it blocks
-    Task<> keep(Directory& directory); // until the process ends
+    void load(); // gives the gate its stored list; it blocks
+    bool hasOnlyCopy() const { return kept_.map.complete() && kept_.map.replicas == 1; } // by the map that was kept
+    Task<> keep(Directory& directory);                                                   // until the process ends
 
 private:
     Ring& ring_;

@@ -139,10 +139,12 @@ public:
                 records++;
                 bytes += record.payload.size();
             }));
+        map_.load();
         if (!log_->trouble().empty()) {
             log::error("log damaged {}", log_->trouble());
             // What was promised may be lost with it: as a new store it has promised nothing, and the others have all.
-            if (server_->othersHaveAll()) {
+            // Without rows, the groups may not know their members any more; the map does.
+            if (server_->othersHaveAll() && (options.was_written || !map_.hasOnlyCopy())) {
                 log_.reset();
                 server_.reset();
                 upkeep_.reset();
@@ -161,7 +163,6 @@ public:
         }
         log::info("recovered records={} foreign={} groups={} bytes={} ms={}", records, foreign, server_->appliedIndexes().size(),
                   bytes, (ring_.now().value - began) / kMillisecond);
-        map_.load();
         TRY_OK(network_.listen(options_.common.listen));
         TRY(told_, net::waitForAddressToTell(network_.address(), options_.advertise, registryNow()));
         if (!options_.address_file.empty()) TRY_OK(tellAddress());
@@ -196,6 +197,7 @@ public:
         ring_.spawn(
             registry::followKeys(registrar_, gate_, [this] { directory_.changed().pulse(); }, [this] { return stopping_; }));
         ring_.spawn(flushes());
+        ring_.spawn(watchLag());
         if (!options_.monitor.empty()) ring_.spawn(tellWatchers());
         ring_.spawn(room_.watch(*server_, *log_, *kv_, presence_.changed()));
         if (role_.role == registry::ServerRole::kRegistry) ring_.spawn(peers_.find());
@@ -520,6 +522,16 @@ private:
         }
         co_return Ok{};
     }
+    // It waits for nothing but the clock, because a disk that hangs is one cause of lag.
+    Task<> watchLag() {
+        while (!stopping_) {
+            Sleep nap(ring_, toNextMultiple(ring_.now(), kSecond));
+            co_await nap;
+            lag_.look(*server_, directory_.map(), dir_.logId(), ring_.now());
+            server_->setTrouble("lag", lag_.trouble());
+        }
+        co_return Ok{};
+    }
     // Segments are dropped once every row of their entries is flushed (log_cut.h).
     Task<> flushes() {
         LogCut cut(options_.segment_bytes);
@@ -529,8 +541,6 @@ private:
             co_await nap;
             // Without its folder RocksDB fails at a flush, for good; what it has in memory can be read until then.
             if (!log_->trouble().empty() || room_.folderLost()) continue;
-            lag_.look(*server_, directory_.map(), dir_.logId(), ring_.now());
-            server_->setTrouble("lag", lag_.trouble());
             server_->freeLeftGroups(now(), directory_.map(), effects_); // the next tick carries that out
             // Who has a new group too is in flushed rows from the start: a start that finds no log asks that.
             const auto applied = server_->appliedIndexes();

@@ -7,23 +7,12 @@
 #include "core/base/sim_check.h"
 #include "raft/replica/backup.h"
 #include "raft/replica/leader_effects.h"
+#include "raft/replica/same_format.h"
 
 namespace skua::raft {
 
 namespace {
 LogBase baseOf(const Applied& a) { return {a.index, a.term, a.wall, a.age, a.configuration, {a.members, a.learners}}; }
-bool beginsWith(const GroupLog& log, const Format& format) {
-    Entry first;
-    return log.has(Index{1}) && wire::decodeRow(*log.at(Index{1}).bytes, first) && first.payload.value == wire::encode(format);
-}
-// The stores are known under other numbers: they come from a registry that was made anew while the groups were there.
-bool renumbered(const std::vector<Member>& known, const std::vector<Member>& told) {
-    return std::ranges::any_of(told, [&](const Member& m) {
-        return m.store != 0 && std::ranges::any_of(known, [&](const Member& k) {
-                   return k.store == m.store && k.server.value != 0 && k.server != m.server;
-               });
-    });
-}
 constexpr u64 kHandOverAgainNs = 1 * kSecond; // after a transfer that did not work
 constexpr const char* kAloneUnreadable = "its rows cannot be read, and the group has no other member; check the disk";
 } // namespace

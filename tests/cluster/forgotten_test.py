@@ -74,10 +74,10 @@ def a_server_without_rows_or_a_readable_log_copies_from_the_others():
 
 
 @promise
-def a_wrong_digit_in_format_costs_the_only_copy_nothing():
+def a_wrong_digit_in_format_or_absent_folders_cost_the_only_copy_nothing():
     with Cluster(disks=3, shards=1) as c:
         put_files(c)
-        wait_for(lambda: glob.glob(f"{c.dir}/shard-0/rows/*.sst"), 20, "the first rows")
+        wait_for(lambda: glob.glob(f"{c.dir}/shard-0/rows/*.sst") and glob.glob(f"{c.dir}/shard-0/map"), 20, "rows and a map")
         c.kill("shard-0")
         path = f"{c.dir}/shard-0/FORMAT"
 
@@ -96,6 +96,14 @@ def a_wrong_digit_in_format_costs_the_only_copy_nothing():
         wait_for(lambda: "but the file FORMAT names log" in c.status_text(), 20, "the damage in the status")
         c.kill("shard-0")
         replace(sound)
+        for name in ("log", "rows"):
+            os.rename(f"{c.dir}/shard-0/{name}", f"{c.scratch}/{name}")
+        c.cluster("start", "shard-0", check=False)
+        wait_for(lambda: "is missing, the last one" in c.log("shard-0"), 20, "the loss in the server's log")
+        c.cluster("kill", "shard-0", check=False)
+        for name in ("log", "rows"):
+            shutil.rmtree(f"{c.dir}/shard-0/{name}")
+            os.rename(f"{c.scratch}/{name}", f"{c.dir}/shard-0/{name}")
         c.start("shard-0")
         assert listed(c) == NAMES
         healthy(c)
@@ -104,7 +112,7 @@ def a_wrong_digit_in_format_costs_the_only_copy_nothing():
 @promise
 def a_follower_from_an_older_copy_catches_up_and_counts_again():
     with Cluster(disks=3, shards=1, replicas=3) as c:
-        _, older, third = roles(c)
+        first, older, third = roles(c)
         folder, copy = f"{c.dir}/{older}", f"{c.scratch}/copy"
         c.kill(older)
         shutil.copytree(folder, copy)
@@ -120,6 +128,8 @@ def a_follower_from_an_older_copy_catches_up_and_counts_again():
         c.kill(third)
         c.skua("put", "/later", input=b"x", timeout=20)
         assert listed(c) == [*NAMES, "later"]
+        # A new leader would know nothing of what `older` had acknowledged.
+        assert "has lost log entries" in c.log(first) or "leads no more" in c.log(first), c.log(first)
 
 
 @promise
@@ -131,7 +141,7 @@ def the_status_names_a_server_whose_copy_stays_behind():
         c.kill(third)
 
         def named():
-            return [t["server"] for t in c.status()["troubles"] if "heard no leader" in t["text"]]
+            return [t["server"] for t in c.status()["troubles"] if "hears no leader" in t["text"]]
         assert wait_for(named, 40, "a trouble of the server that is left") == [left]
         c.start(first)
         c.start(third)

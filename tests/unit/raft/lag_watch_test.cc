@@ -52,7 +52,7 @@ TEST_F(LagWatchTest, AFollowerThatHearsItsLeaderAndDoesNotCatchUpIsReportedUntil
 TEST_F(LagWatchTest, AFollowerThatIsCutOffIsReportedWhileItIsAMember) {
     cutOff(follower);
     work(kBehindNs + 3 * kSecond);
-    EXPECT_TRUE(reports(follower, "heard no leader")) << watches[follower].trouble();
+    EXPECT_TRUE(reports(follower, "hears no leader")) << watches[follower].trouble();
     std::erase(map.groups[0].members, Member{ServerId{follower}, storeOf(follower)});
     work(kSecond);
     EXPECT_EQ(watches[follower].trouble(), "");
