@@ -39,17 +39,25 @@ LogExtent ExtentFile::read() const {
     return {.newest = text.starts_with(lineOf({log_, extent.newest})) ? extent.newest : 0};
 }
 
-Result<> ExtentFile::write(const LogExtent& extent, bool sync) const {
+ExtentFile::~ExtentFile() {
+    if (fd_ >= 0) ::close(fd_);
+}
+
+Result<> ExtentFile::write(const LogExtent& extent) {
     const bool fresh = ::access(path_.c_str(), F_OK) != 0;
-    const int fd = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    const std::string text = textOf(log_, extent);
-    const bool written = fd >= 0 && pwrite(fd, text.data(), text.size(), 0) == static_cast<ssize_t>(text.size());
-    const bool fine = written && (!sync || fdatasync(fd) == 0);
-    const int why = errno;
-    if (fd >= 0) ::close(fd);
-    if (!fine) return Error(Code::Io, path_ + ": cannot write it: " + std::strerror(why));
+    if (fd_ >= 0) ::close(fd_);
+    fd_ = ::open(path_.c_str(), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd_ < 0) return Error(Code::Io, path_ + ": cannot open it: " + std::strerror(errno));
+    TRY_OK(update(extent, true));
     if (fresh) TRY_OK(durable::syncFolder(std::filesystem::path(path_).parent_path()));
     return Ok{};
+}
+
+Result<> ExtentFile::update(const LogExtent& extent, bool sync) const {
+    const std::string text = textOf(log_, extent);
+    if (pwrite(fd_, text.data(), text.size(), 0) == static_cast<ssize_t>(text.size()) && (!sync || fdatasync(fd_) == 0))
+        return Ok{};
+    return Error(Code::Io, path_ + ": cannot write it: " + std::strerror(errno));
 }
 
 } // namespace skua::raft

@@ -20,14 +20,20 @@ namespace skua::raft {
 class ExtentFile {
 public:
     ExtentFile(std::string path, u64 log) : path_(std::move(path)), log_(log) {}
+    ExtentFile(const ExtentFile&) = delete;
+    ExtentFile& operator=(const ExtentFile&) = delete;
+    ~ExtentFile();
     // A line that is missing, damaged or of another log says nothing: its numbers are 0.
     LogExtent read() const;
-    // Without `sync`, a power cut can bring an earlier extent back.
-    Result<> write(const LogExtent& extent, bool sync) const;
+    Result<> write(const LogExtent& extent); // Makes the file if necessary; durable when it returns.
+    // Writes to the file that write() has opened, so never into another folder that has taken this one's place. Without `sync`, a
+    // power cut can bring an earlier extent back.
+    Result<> update(const LogExtent& extent, bool sync) const;
 
 private:
     std::string path_;
     u64 log_;
+    int fd_ = -1;
 };
 
 } // namespace skua::raft

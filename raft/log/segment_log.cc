@@ -121,7 +121,7 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
     const bool sound = !scan.corrupt || options.in_spite_of_damage;
     if (sound) {
         // Before it goes, the newest one is another.
-        if (scan.unwritten.contains(extent.newest)) TRY_OK(log->extentFile_.write(log->writer_.extent(), true));
+        if (scan.unwritten.contains(extent.newest)) TRY_OK(log->extentFile_.write(log->writer_.extent()));
         log->removeFiles(log->forget({scan.unwritten.begin(), scan.unwritten.end()}), false);
     }
     const u64 next = found.next;
@@ -265,7 +265,7 @@ Task<Result<>> SegmentLog::append(std::vector<RecordToWrite> records) {
         co_return Error(Code::TooLarge, "one write of the log is larger than half a segment");
     }
     if (laid.at == 0) {
-        const Result<> named = co_await storeExtent(true);
+        const Result<> named = co_await storeExtent();
         if (!named) {
             failed_ = true;
             laying_.release();
@@ -289,12 +289,12 @@ Task<Result<>> SegmentLog::markSynced() {
     co_return done;
 }
 
-Task<Result<>> SegmentLog::storeExtent(bool sync) {
+Task<Result<>> SegmentLog::storeExtent() {
     auto turn = storing_.acquire();
     co_await turn;
     const LogExtent extent = writer_.extent();
     Result<> stored = Ok{};
-    auto job = offload_.run([&] { stored = extentFile_.write(extent, sync); });
+    auto job = offload_.run([&] { stored = extentFile_.write(extent); });
     co_await job;
     storing_.release();
     co_return stored;
@@ -307,9 +307,14 @@ void SegmentLog::noteProgress() {
 // One sync for each segment is enough to notice after a power cut that the whole segment is lost. If this fails, the file keeps
 // an earlier extent, which is still true.
 Task<> SegmentLog::storeProgress() {
-    noted_ = writer_.durable();
+    auto turn = storing_.acquire();
+    co_await turn;
+    const LogExtent extent = writer_.extent();
+    noted_ = extent.durable;
     const bool sync = writer_.begun() && std::exchange(syncedIn_, writer_.segment()) != writer_.segment();
-    (void)co_await storeExtent(sync);
+    auto job = offload_.run([&] { (void)extentFile_.update(extent, sync); });
+    co_await job;
+    storing_.release();
     noting_ = false;
     co_return Ok{};
 }
@@ -326,7 +331,7 @@ std::vector<u64> SegmentLog::closedSegments() const { return {writer_.closed().b
 Result<> SegmentLog::setAside(const std::vector<u64>& segments, const std::string& dir) {
     TRY_OK(durable::makeFolders(dir));
     const std::vector<u64> closed = forget(segments);
-    TRY_OK(extentFile_.write(writer_.extent(), true));
+    TRY_OK(extentFile_.write(writer_.extent()));
     for (const u64 s : closed) TRY_OK(durable::rename(pathOf(s), dir / std::filesystem::path(pathOf(s)).filename()));
     return Ok{};
 }
@@ -352,7 +357,7 @@ void SegmentLog::removeFiles(const std::vector<u64>& segments, bool keep_spare) 
 Task<> SegmentLog::drop(std::vector<u64> segments) {
     segments = forget(std::move(segments));
     if (segments.empty()) co_return Ok{};
-    const Result<> stored = co_await storeExtent(true);
+    const Result<> stored = co_await storeExtent();
     // A full disk may refuse even that. The old extent must not stay, because it names segments that go now.
     Result<> removed = Ok{};
     if (!stored) {

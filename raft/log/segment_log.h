@@ -99,7 +99,7 @@ private:
     Result<int> makeSegment(const std::string& path, u64 bytes) const;         // blocking: laid out, synced, open; the fd
     Task<Result<>> nextSegment(const std::vector<RecordToWrite>& records);
     Task<> prepareNext();
-    Task<Result<>> storeExtent(bool sync);
+    Task<Result<>> storeExtent();
     Task<> storeProgress();
     Task<Result<>> write(SegmentWriter::Laid laid);
 
