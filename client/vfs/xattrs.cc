@@ -13,6 +13,8 @@ using client::kAccessAcl;
 
 namespace {
 
+constexpr u64 kNoticesLast = 30 * kSecond; // after a look at an inode (shard/sharing/watchers.h)
+
 std::string& placeOf(Node::Acls& acls, const std::string& name) { return name == kAccessAcl ? acls.access : acls.defaults; }
 
 // Null: the shard has to be asked. What a listing has brought is as fresh as the node's attributes, because a change moves ctime.
@@ -47,7 +49,9 @@ Task<Result<Node::Acls>> aclsOf(Vfs& vfs, NodePtr node) {
         if (value) placeOf(acls, name) = std::move(*value);
         else if (value.code() != Code::NoAttribute) co_return value.error();
     }
-    acls.until = now + vfs.attributes.last(node->id);
+    // An open renews the mode, but not the ACLs. So they are kept only while the shard is sure to report their changes.
+    const u64 last = vfs.attributes.last(node->id);
+    acls.until = now + (client::isFrozen(node->id) ? last : std::min(last, kNoticesLast));
     if (acls.changes == node->acls.changes) node->acls = acls;
     co_return acls;
 }

@@ -26,6 +26,8 @@ bool showsOther(const Node& node, const Attributes& now) { return !kernel(node).
 // size. So a new size is told without a timeout at first, which leaves nothing to invalidate until the kernel has taken it in.
 double Caches::attributeTimeout(Node& node) {
     const u64 now = mount_.clock.now().value;
+    // The kernel keeps ACLs until it has to ask for the attributes. A lookup of a new name would put that off again and again.
+    if (kernel(node).aclsOf.value_or(node.ctime()) != node.ctime()) return 0;
     if (kernel(node).resized) {
         if (kernel(node).sizeToldAt == 0) kernel(node).sizeToldAt = now;
         if (now < kernel(node).sizeToldAt + kSizeSinksIn) return 0;

@@ -15,6 +15,7 @@ struct KernelNode : Node {
     bool resized = false; // the kernel may not have taken in the new size yet (caches.cc)
     u64 sizeToldAt = 0;
     u64 confirmedAt = 0;     // of a directory: when the servers last said that it has its name (directory_checks.h)
+    std::optional<Wall> aclsOf; // the kernel may have kept the ACLs of this ctime; none: it has never asked for any
     ContentId cachedContent; // what the kernel's pages show
     Generation cachedGeneration;
 

@@ -13,7 +13,9 @@ void answer(Request& request, const std::string& value, std::size_t size) {
 }
 
 Task<Result<>> getOne(Mount& mount, Request& request, u64 ino, std::string name, std::size_t size) {
-    CO_TRY(const std::string value, co_await getXattr(mount.vfs, mount.nodes.of(ino), name));
+    const NodePtr node = mount.nodes.of(ino);
+    if (client::isAcl(name) && !kernel(node).aclsOf) kernel(node).aclsOf = node->ctime();
+    CO_TRY(const std::string value, co_await getXattr(mount.vfs, node, name));
     answer(request, value, size);
     co_return Ok{};
 }

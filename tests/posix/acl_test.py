@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Access control lists are stored, inherited and enforced as on a local file system."""
-import os, subprocess, sys
+import os, subprocess, sys, time
 
 sys.path[:0] = [os.path.join(os.path.dirname(os.path.abspath(__file__)), d) for d in ("..", "../cluster", ".")]
 from harness import Cluster, Skip, main, promise, run, wait_for
@@ -57,6 +57,26 @@ def an_acl_grants_and_denies_access_on_every_mount():
             run("sh", "-ec", command, cwd=a)
             assert readers(a) == allowed, command
             wait_for(lambda: readers(b) == allowed, 20, f"the effect of `{command}`")
+
+
+@promise
+def an_old_acl_does_not_come_back_with_a_new_name():
+    if os.geteuid() != 0:
+        raise Skip("only root can act as other users")
+    with Cluster(disks=1, shards=1) as c:
+        a, b = c.another_mount(), c.another_mount("attr_timeout=1")
+
+        def readable(*paths):
+            return [path for path in paths
+                    if subprocess.run(["cat", path], cwd=b, user=1001, group=1001, extra_groups=[], capture_output=True).returncode == 0]
+        run("sh", "-ec", "mkdir -m 700 closed; mkdir list; touch moved linked listed denied closed/f; chmod 644 denied closed/f;"
+            "chmod 600 moved linked listed; setfacl -m u:1001:rX moved linked listed closed", cwd=a)
+        assert len(readable("moved", "linked", "listed", "denied", "closed/f")) == 5
+        time.sleep(2.1)     # Afterwards the kernel's attributes have expired, so the mount does not pass notices on to it.
+        run("sh", "-ec", "setfacl -x u:1001 -m u:1002:rX moved linked listed closed; setfacl -m u:1001:- denied;"
+            "mv moved moved2; ln linked linked2; mv listed list; mv denied denied2; mv closed closed2", cwd=a)
+        assert os.listdir(f"{b}/list") == ["listed"]
+        assert readable("moved2", "linked2", "list/listed", "denied2", "closed2/f") == []
 
 
 @promise

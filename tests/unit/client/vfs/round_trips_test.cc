@@ -122,6 +122,19 @@ TEST_F(RoundTrips, ListedXattrsEndWithAnyChange) {
     for (const vfs::NodePtr& node : nodes) EXPECT_EQ(run(listXattr(mount, node))->size(), 1u);
 }
 
+TEST_F(RoundTrips, AclsAreNotKeptForLongerThanTheShardReportsTheirChanges) {
+    mountWith(1);
+    vfs::Options options;
+    options.watched_attr_timeout = 600;
+    vfs::Vfs patient{mounted, front, options}; // It hears no notices.
+    const vfs::NodePtr node = patient.nodes.of(ids[0].value);
+    EXPECT_EQ(run(getXattr(patient, node, client::kDefaultAcl)).code(), Code::NoAttribute);
+    ASSERT_TRUE(metadata.watches().alive(ids[0].shard()));
+    EXPECT_TRUE(cluster.ask(group, kOther, shard::SetXattr{ids[0], {client::kDefaultAcl, {client::Acl::ofMode(0).bytes()}}, {}}));
+    pass(31 * kSecond);
+    EXPECT_TRUE(run(getXattr(patient, node, client::kDefaultAcl)));
+}
+
 TEST_F(RoundTrips, ASmallFileIsSentAgainOnlyWhenItHasChanged) {
     mountWith(1);
     const vfs::NodePtr node = *run(mount.names.lookup(dir, "0"));
