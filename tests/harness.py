@@ -172,6 +172,7 @@ class Cluster:
         self.disks, self.shards, self.replicas, self.options = disks, shards, replicas, list(options)
         self.mounted = None
         self.foreign_mounts = []    # with another configuration file, so `cluster down` does not know them
+        self.blind_mounts = []      # each with the process that its driver ends with
         if up:
             try:
                 self.up()
@@ -249,6 +250,18 @@ class Cluster:
             self.foreign_mounts.append(point)
         return point
 
+    def blind_mount(self, *options):
+        """A mount whose driver has a PID namespace of its own, so that it cannot see the programs of the test."""
+        require_mount()
+        if os.geteuid() != 0:
+            raise Skip("only root can make a PID namespace")
+        point = tempfile.mkdtemp(prefix="mnt-", dir=self.scratch)
+        process = subprocess.Popen(["unshare", "--pid", "--fork", "--kill-child", self.binary("skua-fuse"), "--ready-fd", "1", "--log",
+                                    f"{self.dir}/logs/blind.log", "-o", ",".join(options) or "defaults", point], env=self.env, stdout=subprocess.PIPE)
+        self.blind_mounts.append((point, process))
+        assert (line := process.stdout.readline()).startswith(b"ok"), line
+        return point
+
     def unmount(self):
         if self.mounted:
             self.skua("umount", self.mounted)
@@ -256,6 +269,10 @@ class Cluster:
 
     def close(self, keep=False):
         try:
+            for point, process in self.blind_mounts:
+                process.kill()
+                process.communicate()
+                run("umount", "--internal-only", "--no-canonicalize", "--lazy", point, check=False)
             for point in self.foreign_mounts:
                 self.skua("umount", "--force", point, check=False, timeout=30)
             if os.path.isdir(self.dir):

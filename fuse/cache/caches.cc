@@ -5,6 +5,7 @@
 #include "core/base/log.h"
 #include "fuse/kernel/callers.h"
 #include "fuse/mount.h"
+#include "fuse/snapshot_access.h"
 
 namespace skua::fuse {
 
@@ -26,6 +27,7 @@ bool showsOther(const Node& node, const Attributes& now) { return !kernel(node).
 // size. So a new size is told without a timeout at first, which leaves nothing to invalidate until the kernel has taken it in.
 double Caches::attributeTimeout(Node& node) {
     const u64 now = mount_.clock.now().value;
+    if (checksCallers(node)) return 0;
     // The kernel keeps ACLs until it has to ask for the attributes. A lookup of a new name would put that off again and again.
     if (kernel(node).aclsOf.value_or(node.ctime()) != node.ctime()) return 0;
     if (kernel(node).resized) {

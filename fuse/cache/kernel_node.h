@@ -16,6 +16,7 @@ struct KernelNode : Node {
     u64 sizeToldAt = 0;
     u64 confirmedAt = 0;     // of a directory: when the servers last said that it has its name (directory_checks.h)
     std::optional<Wall> aclsOf; // the kernel may have kept the ACLs of this ctime; none: it has never asked for any
+    bool openToAll = false; // of an entrance to a snapshot: everybody could reach it (snapshot_access.h)
     ContentId cachedContent; // what the kernel's pages show
     Generation cachedGeneration;
 

@@ -9,6 +9,8 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
+#include <iterator>
+#include <sstream>
 #include <string>
 
 namespace skua::fuse::callers {
@@ -29,6 +31,14 @@ std::string contents(const std::string& path) {
 u64 numberBehind(const std::string& text, const char* key, int base) {
     const std::size_t at = text.find(key);
     return at == text.npos ? 0 : std::strtoull(text.c_str() + at + std::strlen(key), nullptr, base);
+}
+
+// The numbers in one line of /proc/PID/status. None: the line is missing, or cut off.
+std::optional<std::vector<u32>> numbersBehind(const std::string& text, const char* key) {
+    const std::size_t at = text.find(key), end = text.find('\n', at + 1);
+    if (at == text.npos || end == text.npos) return std::nullopt;
+    std::istringstream line(text.substr(at, end - at).substr(std::strlen(key)));
+    return std::vector<u32>(std::istream_iterator<u32>(line), std::istream_iterator<u32>());
 }
 
 // Of a line of /proc/PID/maps: the inode of a shared mapping, or 0 for a private one. None: it is another kind of line.
@@ -72,13 +82,15 @@ bool hasDescriptor(pid_t pid, u64 ino) {
 }
 
 bool inGroup(pid_t pid, gid_t group) {
-    if (pid == 0) return false;
+    const auto groups = numbersBehind(contents(procPath(pid, "/status")), "\nGroups:");
+    return groups && std::ranges::count(*groups, group) > 0;
+}
+
+std::optional<std::vector<u32>> groupsOf(pid_t pid, uid_t uid) {
     const std::string status = contents(procPath(pid, "/status"));
-    const std::size_t from = status.find("\nGroups:"), to = status.find('\n', from + 1);
-    if (from == status.npos || to == status.npos) return false;
-    const std::string groups = status.substr(from + 8, to - from - 8) + " ";
-    return groups.find("\t" + std::to_string(group) + " ") != groups.npos ||
-           groups.find(" " + std::to_string(group) + " ") != groups.npos;
+    const auto uids = numbersBehind(status, "\nUid:"); // the last one is for files
+    if (!uids || uids->empty() || uids->back() != uid) return std::nullopt;
+    return numbersBehind(status, "\nGroups:");
 }
 
 bool fatalSignalPending(pid_t pid) {

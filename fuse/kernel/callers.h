@@ -5,6 +5,7 @@
 #include <sys/types.h>
 #include <optional>
 #include <set>
+#include <vector>
 #include "core/base/types.h"
 
 namespace skua::fuse::callers {
@@ -14,6 +15,8 @@ bool ended(pid_t pid);
 // The process has an open descriptor of inode `ino` of a mount like ours. False where we may not look.
 bool hasDescriptor(pid_t pid, u64 ino);
 bool inGroup(pid_t pid, gid_t group); // as one of its supplementary groups
+// Its supplementary groups. None: we may not look, or it does not use files as `uid`.
+std::optional<std::vector<u32>> groupsOf(pid_t pid, uid_t uid);
 bool fatalSignalPending(pid_t pid);   // it waits to die
 bool killed(pid_t pid);               // it was ended by a signal
 

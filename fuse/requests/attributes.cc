@@ -2,6 +2,7 @@
 #include "client/vfs/paths/file_time.h"
 #include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
+#include "fuse/snapshot_access.h"
 
 namespace skua::fuse {
 
@@ -11,6 +12,7 @@ Task<Result<>> getattr(Mount& mount, Request& request, u64 ino, u64 handle) {
     const NodePtr node = mount.nodes.of(ino);
     const vfs::LockUser user{handle, request.pid()};
     if (handle != 0) { CO_TRY_OK(co_await checkLocks(mount.vfs, node, user)); } // the kernel may be about to read its pages
+    if (checksCallers(*node)) { CO_TRY_OK(co_await checkEntrance(mount, node, request.caller())); }
     CO_TRY_OK(co_await mount.vfs.attributes.refresh(node));
     if (kernel(node).aclsOf) kernel(node).aclsOf = node->ctime(); // the kernel has dropped them before it asked
     request.attr(mount.vfs.attributes.statOf(*node), node->attributes.birth, mount.caches.attributeTimeout(*node));

@@ -3,12 +3,13 @@
 import errno
 import json
 import os
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from groups import leader, settled
 from harness import Cluster, main, promise, run, wait_for
-from keyed import errno_of, read, refusal, write
+from keyed import errno_of, read, refusal, with_key, write
 from lost_metadata import lose_all_metadata, metadata_servers
 from snapshotting import Programs, check_programs, described, snapshots
 
@@ -64,6 +65,32 @@ def every_directory_shows_its_snapshots_which_cannot_be_changed():
         wait_for(lambda: errno_of(read, f"{old}/f") == 0 and read(f"{old}/f") == b"another", 20, "the name's new snapshot")
         assert "is not a volume" in refusal(c, "snapshot", "create", "/lab/d")
         assert c.skua("admin", "fsck").stdout == b"no problems found\n"
+
+
+@promise
+def nobody_enters_a_snapshot_past_a_directory_that_was_closed_at_its_time():
+    with Cluster(disks=1, shards=2) as c:
+        blind = c.blind_mount()
+        c.skua("volume", "create", "/lab")
+        whole, confined = c.another_mount(), with_key(c, "lab", "--volume", "/lab")
+        run("sh", "-ec", """for d in open moved opened listed denied team; do mkdir -p $d/a/b; echo x > $d/a/b/f; done
+            chmod -R a+rX .; chown 1001 *; chgrp 2000 team; chmod 700 moved opened listed; chmod 750 team
+            setfacl -m u:1002:x listed; setfacl -m g:2000:- denied""", cwd=f"{whole}/lab")
+        c.skua("snapshot", "create", "/lab", "then")
+        run("sh", "-ec", "rm */a/b/f; mv moved/a published; setfacl -b listed denied; chmod 755 opened listed", cwd=f"{whole}/lab")
+        users = {"root": (0, []), "owner": (1001, []), "guest": (1002, []), "member": (1003, [2000])}
+
+        def readers(top, folder):
+            return [name for name, (uid, groups) in users.items()
+                    if subprocess.run(["cat", f"{folder}/b/.snapshots/then/f"], cwd=top, user=uid, group=uid, extra_groups=groups,
+                                      capture_output=True).returncode == 0]
+        expected = {"open/a": list(users), "published": ["root", "owner"], "opened/a": ["root", "owner"],
+                    "listed/a": ["root", "owner", "guest"], "denied/a": ["root", "owner", "guest"], "team/a": ["root", "owner", "member"]}
+        for top in (f"{whole}/lab", confined.another_mount()):
+            os.listdir(f"{top}/published/b/.snapshots")
+            assert (found := {folder: readers(top, folder) for folder in expected}) == expected, found
+        expected["denied/a"].remove("guest")     # The driver cannot tell that the guest is no member.
+        assert (found := {folder: readers(f"{blind}/lab", folder) for folder in expected}) == expected, found
 
 
 @promise

@@ -68,17 +68,26 @@ void Acl::changeGroup() {
     }
 }
 
-bool Acl::permits(u32 uid, u32 gid, u32 owner, u32 group, u32 wanted) const {
+bool Acl::permits(u32 uid, std::span<const u32> gids, u32 owner, u32 group, u32 wanted) const {
     const auto has = [wanted](u32 bits) { return (bits & wanted) == wanted; };
+    const auto member = [gids](u32 gid) { return std::ranges::count(gids, gid) > 0; };
     if (uid == owner) return has(mode() >> 6);
     const u32 mask = mode() >> 3;
     std::optional<bool> by_group;
     for (const Entry& entry : entries_) {
         if (entry.tag == kUserTag && entry.id == uid) return has(entry.permissions & mask);
-        if ((entry.tag == kOwningGroupTag && gid == group) || (entry.tag == kGroupTag && entry.id == gid))
+        if ((entry.tag == kOwningGroupTag && member(group)) || (entry.tag == kGroupTag && member(entry.id)))
             by_group = by_group.value_or(false) || has(entry.permissions & mask);
     }
     return by_group.value_or(has(mode()));
+}
+
+// If some set of groups is refused, so is one of them alone.
+bool Acl::permitsInAnyGroups(u32 uid, u32 gid, u32 owner, u32 group, u32 wanted) const {
+    return std::ranges::all_of(entries_, [&](const Entry& entry) {
+        const u32 gids[] = {gid, entry.tag == kGroupTag ? entry.id : entry.tag == kOwningGroupTag ? group : gid};
+        return permits(uid, gids, owner, group, wanted);
+    });
 }
 
 u32 Acl::modeWithoutList() const {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,8 +30,13 @@ public:
     void setMode(u32 mode);
     // For a file that gets another owning group: neither the new group's members nor the old one's gain a right.
     void changeGroup();
-    // Whether a user with one group has all of the `wanted` bits: 4 to read, 2 to write, 1 to search.
-    bool permits(u32 uid, u32 gid, u32 owner, u32 group, u32 wanted) const;
+    // Whether a user in these groups has all of the `wanted` bits: 4 to read, 2 to write, 1 to search.
+    bool permits(u32 uid, std::span<const u32> gids, u32 owner, u32 group, u32 wanted) const;
+    bool permits(u32 uid, u32 gid, u32 owner, u32 group, u32 wanted) const {
+        return permits(uid, {&gid, 1}, owner, group, wanted);
+    }
+    // The same, whichever groups the user has beside `gid`.
+    bool permitsInAnyGroups(u32 uid, u32 gid, u32 owner, u32 group, u32 wanted) const;
     // The mode under which nobody but the owner has more rights without this list than with it.
     u32 modeWithoutList() const;
 
