@@ -367,6 +367,7 @@ int serveMount(Settings& settings) {
     mount.startBackground();
     (*process)->client().services.setWaiting([&waiting](const std::string& missing) { waiting.disks(missing); });
     (*process)->client().metadata.caller().setWaiting([&waiting](GroupId group, bool waits) { waiting.group(group, waits); });
+    mount.interrupts.serversMissing = [&waiting] { return waiting.any(); };
     Life life{ring, **session, mount, signals, waiting, settings, monitor, guard, control};
     (void)(*process)->run(live(life));
     log::info("unmounted at={} {}", settings.mountpoint, (*session)->asked());

@@ -5,12 +5,7 @@
 
 namespace skua::fuse {
 
-namespace {
-
-constexpr u64 kLookAgain = 50 * kMillisecond; // at callers that were interrupted
 static_assert(kPlacesForLocks == vfs::LockWaits::kMostWaiting);
-
-} // namespace
 
 Mount::Mount(client::Client& c, MountOptions o) : clock(c.clock), client(c), options(std::move(o)) {
     client.metadata.snapshots().cacheUpTo(options.names_mib << 20);
@@ -29,32 +24,6 @@ fuse_entry_param Mount::entryOf(Node& node) {
     e.entry_timeout = caches.nameTimeout(node);
     nodeLimit.grown();
     return e;
-}
-
-void Mount::interrupted(std::shared_ptr<Request::InFlight> flight) {
-    interrupted_.push_back(std::move(flight));
-    if (!std::exchange(watching_, true)) start(watchInterrupted());
-}
-
-Task<> Mount::watchInterrupted() {
-    co_await sleepFor(clock, 0); // out of libfuse's locks
-    while (!interrupted_.empty()) {
-        std::vector<std::shared_ptr<Request::InFlight>> still;
-        std::swap(still, interrupted_);
-        for (auto& flight : still) {
-            if (!flight->req) continue;
-            if (!callers::fatalSignalPending(flight->pid)) {
-                interrupted_.push_back(std::move(flight));
-                continue;
-            }
-            fuse_req_t req = std::exchange(flight->req, nullptr);
-            fuse_reply_err(req, EINTR);
-        }
-        if (interrupted_.empty()) break;
-        co_await sleepFor(clock, kLookAgain);
-    }
-    watching_ = false;
-    co_return Ok{};
 }
 
 Task<> Mount::dropPagesOf(u64 ino) {

@@ -23,11 +23,11 @@ public:
     void start(Task<> task) { vfs.start(std::move(task)); }
     void startBackground();
     fuse_entry_param entryOf(Node& node);
-    void interrupted(std::shared_ptr<Request::InFlight> flight);
 
     Clock& clock;
     client::Client& client;
     const MountOptions options;
+    Interrupts interrupts{*this}; // outlives the requests, which are tasks of `vfs`
     vfs::Vfs vfs{client, *this, options};
     Nodes& nodes = vfs.nodes;
     std::function<Task<Result<>>(u64 ino)> dropPages; // lets the kernel forget what it has of a file; may be null
@@ -63,11 +63,7 @@ private:
     bool inGroup(pid_t pid, gid_t group) override;
     Remover remover(client::Client& client, pid_t pid) override;
 
-    Task<> watchInterrupted();
     Task<> dropPagesOf(u64 ino);
-
-    std::vector<std::shared_ptr<Request::InFlight>> interrupted_;
-    bool watching_ = false;
 };
 
 template <class... Parameters>

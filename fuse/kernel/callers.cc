@@ -93,10 +93,9 @@ std::optional<std::vector<u32>> groupsOf(pid_t pid, uid_t uid) {
     return numbersBehind(status, "\nGroups:");
 }
 
-bool fatalSignalPending(pid_t pid) {
-    if (pid == 0) return false;
+std::optional<bool> fatalSignalPending(pid_t pid) {
     const std::string status = contents(procPath(pid, "/status"));
-    if (status.empty()) return true;
+    if (status.empty()) return std::nullopt;
     const auto signals = [&](const char* which) { return numberBehind(status, which, 16); };
     const u64 pending = signals("\nSigPnd:\t") | signals("\nShdPnd:\t");
     // Most signals that end a process are pending as SIGKILL in each of its threads. Those that leave a core (SIGQUIT,
@@ -104,7 +103,7 @@ bool fatalSignalPending(pid_t pid) {
     if (pending & bit(SIGKILL)) return true;
     u64 harmless = 0;
     for (const int s : {SIGCHLD, SIGCONT, SIGURG, SIGWINCH, SIGSTOP, SIGTSTP, SIGTTIN, SIGTTOU}) harmless |= bit(s);
-    return pending & ~(harmless | signals("\nSigBlk:\t") | signals("\nSigIgn:\t") | signals("\nSigCgt:\t"));
+    return (pending & ~(harmless | signals("\nSigBlk:\t") | signals("\nSigIgn:\t") | signals("\nSigCgt:\t"))) != 0;
 }
 
 bool killed(pid_t pid) {

@@ -17,8 +17,8 @@ bool hasDescriptor(pid_t pid, u64 ino);
 bool inGroup(pid_t pid, gid_t group); // as one of its supplementary groups
 // Its supplementary groups. None: we may not look, or it does not use files as `uid`.
 std::optional<std::vector<u32>> groupsOf(pid_t pid, uid_t uid);
-bool fatalSignalPending(pid_t pid);   // it waits to die
-bool killed(pid_t pid);               // it was ended by a signal
+std::optional<bool> fatalSignalPending(pid_t pid); // it waits to die; none: it is not visible, or has ended
+bool killed(pid_t pid);                            // it was ended by a signal
 
 // These two wait for the process's memory map, which it may hold while it waits for the driver. Never call them on the thread
 // that serves. They know inodes only by their numbers, so they may include files of other file systems.

@@ -27,8 +27,16 @@ const In& bodyOf(const std::byte* at) {
     return *reinterpret_cast<const In*>(at);
 }
 
+constexpr u32 kRepeatable[] = {FUSE_LOOKUP,      FUSE_GETATTR,  kStatx,     FUSE_READLINK, FUSE_GETXATTR, FUSE_LISTXATTR,
+                               FUSE_STATFS,      FUSE_OPEN,     FUSE_READ,  FUSE_LSEEK,    FUSE_FSYNC,    FUSE_READDIR,
+                               FUSE_READDIRPLUS, FUSE_FSYNCDIR, FUSE_GETLK, FUSE_SETLK,    FUSE_SETLKW};
+
 Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
     Queue::Asked asked;
+    asked.ino = in.nodeid;
+    asked.closes = in.opcode == FUSE_FLUSH;
+    asked.repeatable = std::ranges::count(kRepeatable, in.opcode) > 0;
+    asked.writes_back = in.opcode == FUSE_WRITE && (bodyOf<fuse_write_in>(body).write_flags & FUSE_WRITE_CACHE);
     switch (in.opcode) {
         case FUSE_SETATTR: asked.takes_privileges = bodyOf<fuse_setattr_in>(body).valid & FATTR_KILL_SUIDGID; break;
         case FUSE_OPEN: asked.takes_privileges = bodyOf<fuse_open_in>(body).open_flags & FUSE_OPEN_KILL_SUIDGID; break;

@@ -42,6 +42,10 @@ public:
     struct Asked {
         bool takes_privileges = false; // the caller has no CAP_FSETID: setuid and setgid go
         bool statx = false;            // GETATTR, to be answered with an abi::StatxOut
+        u64 ino = 0;
+        bool closes = false;           // FLUSH
+        bool writes_back = false;      // a WRITE of pages that were changed through a mapping
+        bool repeatable = false;       // it does no harm if the program makes its call again
         const char* written = nullptr; // the bytes of a WRITE, if they are not where libfuse says
     };
     static const Asked& asked();

@@ -47,21 +47,8 @@ vfs::Caller callerOf(const fuse_ctx& context) { return {context.uid, context.gid
 } // namespace
 
 Request::Request(Mount& mount, fuse_req_t req)
-    : KernelCall(mount, callerOf(*fuse_req_ctx(req))), state_(std::make_shared<InFlight>()) {
-    asked_ = Queue::asked();
-    state_->mount = &mount;
-    state_->req = req;
-    state_->pid = pid();
-    struct Told {
-        // With libfuse's locks held: it is looked at later.
-        static void interrupted(fuse_req_t, void* about) {
-            auto* flight = static_cast<InFlight*>(about);
-            flight->interrupted = true;
-            flight->mount->interrupted(flight->shared_from_this());
-        }
-    };
-    fuse_req_interrupt_func(req, Told::interrupted, state_.get());
-}
+    : KernelCall(mount, callerOf(*fuse_req_ctx(req))),
+      state_(std::make_unique<Interrupts::Flight>(mount.interrupts, req, Queue::asked())) {}
 
 Request::~Request() {
     if (state_ && state_->req) fail(EIO);
@@ -88,7 +75,7 @@ void Request::entry(const NodePtr& node) {
 bool Request::create(const fuse_entry_param& e, const fuse_file_info& fi) { return reply(take(), fuse_reply_create, &e, &fi); }
 bool Request::attr(const struct stat& st, double timeout) { return reply(take(), fuse_reply_attr, &st, timeout); }
 bool Request::attr(const struct stat& st, Wall birth, double timeout) {
-    if (!asked_.statx) return attr(st, timeout);
+    if (!state_->asked.statx) return attr(st, timeout);
     const abi::StatxOut out = statxOf(st, client::timeOf(birth), timeout);
     return bytes({reinterpret_cast<const char*>(&out), sizeof out});
 }

@@ -1,9 +1,7 @@
 // Request: one of the kernel's requests, to be answered exactly once, then or later.
 //
-// Each answering function says whether the kernel took it: false, and the caller had gone (or was told EINTR
-// because it is being killed); who gave it a handle or a lookup takes that back. One that is destroyed
-// unanswered answers EIO. Only a caller that is about to die is interrupted, as on a hard NFS mount: programs
-// do not expect EINTR from files.
+// Each answering function says whether the kernel took it: false, and the caller had gone (or was interrupted, see
+// interrupts.h); who gave it a handle or a lookup takes that back. One that is destroyed unanswered answers EIO.
 #pragma once
 
 #include <memory>
@@ -11,7 +9,7 @@
 #include <vector>
 #include "core/async/buffer.h"
 #include "fuse/cache/names.h"
-#include "fuse/kernel/session.h"
+#include "fuse/kernel/interrupts.h"
 
 namespace skua::fuse {
 
@@ -44,25 +42,16 @@ public:
     fuse_req_t raw() const;
     bool answered() const { return !state_->req; } // its bytes are gone
     // The caller has got a signal, of whatever kind; only requests that may wait for long on purpose look.
-    bool interrupted() const override { return state_->interrupted; }
+    bool interrupted() const override { return state_->signalled(); }
     bool gone() const override { return answered(); }
     // The kernel (FUSE_HANDLE_KILLPRIV_V2, Linux 5.12) marks such requests. An older kernel changes the mode itself.
-    bool takesPrivileges() const override { return asked_.takes_privileges; }
+    bool takesPrivileges() const override { return state_->asked.takes_privileges; }
     // Answers with a node that counts one lookup, and takes that back if the caller has gone.
     void entry(const NodePtr& node);
 
-    // What is known of it until it is answered; the watch over interrupted ones looks at it.
-    struct InFlight : std::enable_shared_from_this<InFlight> {
-        Mount* mount = nullptr;
-        fuse_req_t req = nullptr; // null: answered
-        bool interrupted = false;
-        pid_t pid = 0;
-    };
-
 private:
     fuse_req_t take(); // null: it was answered already
-    std::shared_ptr<InFlight> state_;
-    Queue::Asked asked_;
+    std::unique_ptr<Interrupts::Flight> state_;
 };
 
 } // namespace skua::fuse

@@ -51,7 +51,7 @@ void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t o
     vfs::File::Write what{static_cast<u64>(offset), {reinterpret_cast<const u8*>(bytes), size}};
     what.append = handle.appends() && !fi->writepage;
     // O_SYNC, O_DSYNC or -o sync. For direct writes, the kernel sends no FSYNC.
-    what.sync = handle.direct() && !fi->writepage && (fi->flags & O_DSYNC);
+    what.sync = (handle.direct() || handle.uncached) && !fi->writepage && (fi->flags & O_DSYNC);
     serve(req, write, &handle, what);
 }
 

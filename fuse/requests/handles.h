@@ -11,7 +11,7 @@ namespace skua::fuse {
 struct FileHandle : vfs::File {
     using File::File;
     bool left = false;     // its process has closed it
-    bool uncached = false; // it reads past the page cache, which other handles still use (-o direct_read_mib)
+    bool uncached = false; // it bypasses the page cache, which other handles still use (open.cc)
     bool flushed = false;  // a descriptor of it was closed since it was last used to ask for a lock
     std::optional<OpenFiles::Listed> listed;
 };

@@ -16,7 +16,9 @@ void handOut(Mount& mount, FileHandle& handle, fuse_file_info& fi, bool begins_e
     if (mount.directIo && (node->uses.direct() > 0 || alone)) handle.bypassCache();
     kernel(node).editors += handle.edits();
     const std::optional<u64> large = mount.options.direct_read;
-    handle.uncached = mount.directIo && large && !handle.writes() && node->content->size() >= *large;
+    // Interrupts cannot ask /proc about a program that it does not see. This way the kernel reports signals during direct I/O.
+    const bool unseen = handle.opener() == 0 && (fi.flags & O_DIRECT);
+    handle.uncached = mount.directIo && (unseen || (large && !handle.writes() && node->content->size() >= *large));
     fi.direct_io = handle.direct() || handle.uncached;
     fi.keep_cache = handle.cacheIsValid();
     fi.fh = reinterpret_cast<u64>(&handle);

@@ -77,6 +77,56 @@ def who_waits_for_disks_can_be_killed_or_interrupted_at_once():
             wait_for(lambda: b.c.skua("cat", f"/{name}", check=False).stdout == BYTES, 30, f"what a killed writer had written: {name}")
 
 
+# Says when it has opened the file, and then uses it once its input ends. SIGUSR1 does it no harm.
+PROGRAM = """
+import mmap, os, signal, sys
+signal.signal(signal.SIGUSR1, lambda *_: None)
+fd, page = os.open(sys.argv[1], eval(sys.argv[2])), mmap.mmap(-1, 1 << 20)
+print(flush=True)
+sys.stdin.read()
+exec(sys.argv[3])
+"""
+
+
+def program(path, flags, action):
+    process = subprocess.Popen([sys.executable, "-SIc", PROGRAM, path, flags, action], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                               stderr=subprocess.PIPE)
+    assert process.stdout.readline(), process.stderr.read()
+    return process
+
+
+@promise
+def direct_readers_and_programs_that_the_driver_cannot_see_can_be_killed():
+    with Cluster(disks=3, shards=1, options=("--set", "dead_after=1h")) as c:
+        m, blind, blind_device = c.mount(), c.blind_mount(), c.blind_mount("dev_fuse")
+        c.skua("put", "/f", input=BYTES[:1 << 20])
+        direct = ("os.O_DIRECT", "os.preadv(fd, [page], 0)")
+        doomed = [program(f"{m}/f", *direct), program(f"{blind}/f", *direct), program(f"{blind}/f", "0", "os.read(fd, 1)"),
+                  program(f"{blind}/new", "os.O_CREAT | os.O_WRONLY", "os.write(fd, page); os.fsync(fd)"),
+                  program(f"{blind_device}/open", "os.O_CREAT | os.O_WRONLY", "os.write(fd, page); signal.pause()")]
+        survivors = [program(f"{m}/f", *direct), program(f"{blind}/f", *direct)]
+        closer = program(f"{blind}/closed", "os.O_CREAT | os.O_WRONLY", "os.write(fd, page); os.close(fd)")
+        for n in range(3):
+            c.kill(f"blocks-{n}")
+        for p in doomed + survivors + [closer]:
+            p.stdin.close()
+        wait_for(lambda: all("waiting for disks" in c.log(log) for log in ("mount", "blind")), 20, "somebody waiting")
+        for p in survivors + [closer]:
+            p.send_signal(signal.SIGUSR1)
+        for p in doomed:
+            assert p.poll() is None, p.stderr.read()
+            p.kill()
+        for p in doomed:
+            assert p.wait(timeout=limit(15)) == -signal.SIGKILL, p.args
+        assert closer.wait(timeout=limit(5)) == 1 and b"Input/output error" in closer.stderr.read()
+        for n in range(3):
+            c.start(f"blocks-{n}")
+        for p in survivors:     # Python reads again after EINTR.
+            assert p.wait(timeout=limit(30)) == 0, p.stderr.read()
+        for name in ("new", "open", "closed"):
+            wait_for(lambda: len(c.skua("cat", f"/{name}", check=False).stdout) == 1 << 20, 30, f"what was written to {name}")
+
+
 @promise
 def a_mount_without_its_metadata_servers_waits_says_so_and_goes_on_when_they_are_back():
     with Cluster(disks=3, shards=2) as c:
