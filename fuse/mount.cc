@@ -19,7 +19,7 @@ void Mount::startBackground() {
 fuse_entry_param Mount::entryOf(Node& node) {
     fuse_entry_param e{};
     e.ino = node.ino;
-    e.attr = vfs.attributes.statOf(node);
+    e.attr = sizes.statOf(node);
     e.attr_timeout = caches.attributeTimeout(node);
     e.entry_timeout = caches.nameTimeout(node);
     nodeLimit.grown();
@@ -29,11 +29,6 @@ fuse_entry_param Mount::entryOf(Node& node) {
 Task<> Mount::dropPagesOf(u64 ino) {
     if (dropPages) (void)co_await dropPages(ino);
     co_return Ok{};
-}
-
-void Mount::sizeChanged(Node& node) {
-    kernel(node).resized = true;
-    kernel(node).sizeToldAt = 0;
 }
 
 void Mount::changesDiscarded(const NodePtr& node) {
@@ -61,10 +56,7 @@ void Mount::committedEdit(const NodePtr& node, const Attributes& before) {
 bool Mount::opened(Node& node, bool anew, bool differs) {
     const bool keep = kernel(node).shows(node.attributes);
     if (anew ? differs || kernel(node).resized : !keep) caches.forgetAttributes(node); // the kernel's may end the file too early
-    if (anew) {
-        kernel(node).cachedContent = node.attributes.content;
-        kernel(node).cachedGeneration = node.attributes.generation;
-    }
+    if (anew) kernel(node).show(node.attributes);
     return keep;
 }
 

@@ -9,6 +9,7 @@
 #include "fuse/cache/caches.h"
 #include "fuse/cache/directory_checks.h"
 #include "fuse/cache/node_limit.h"
+#include "fuse/cache/sizes.h"
 #include "fuse/cache/unlocking.h"
 #include "fuse/kernel/request.h"
 #include "fuse/options.h"
@@ -36,6 +37,7 @@ public:
     u32 askingForLocks = 0;                           // requests that are not answered yet, including those that wait
     Repeats repeats{clock}, linkRepeats{clock};
     Caches caches{*this};
+    Sizes sizes{*this};
     DirectoryChecks directoryChecks{*this};
     NodeLimit nodeLimit{*this};
     OpenFiles openFiles;
@@ -44,7 +46,7 @@ public:
 private:
     NodePtr newNode() override { return std::make_shared<KernelNode>(); }
     void attributesChanged(Node& node) override { caches.forgetAttributes(node); }
-    void sizeChanged(Node& node) override;
+    void sizeChanged(Node& node) override { kernel(node).resize(); }
     void bytesChanged(Node& node) override { kernel(node).cachedContent = ContentId(); }
     void changesDiscarded(const NodePtr& node) override;
     void committedWhole(Node& node) override;

@@ -72,15 +72,19 @@ Task<Result<>> syncNode(Vfs& vfs, const Call& call, NodePtr node) {
 }
 
 Task<Result<std::vector<Buffer>>> readNode(Vfs& vfs, const Call& call, NodePtr node, LockUser user, u64 offset, u64 size,
-                                           int flags, bool check) {
+                                           int flags, bool check, bool former) {
     const std::shared_ptr<Content> content = node->content;
     if (node->locks) { CO_TRY_OK(co_await checkLocks(vfs, node, user)); }
     if (check) { CO_TRY_OK(co_await vfs.attributes.refresh(node)); }
     const client::FileReader::Gone gone = [&call] { return call.gone(); };
-    auto got = co_await content->read(offset, size, &gone);
-    if (got.code() == Code::NotFound) co_return Error(Code::Stale);
-    if (got) vfs.accessTimes.read(node, flags);
-    co_return got;
+    for (;;) {
+        auto reading = former ? content->readFormer(offset, size, &gone) : content->read(offset, size, &gone);
+        auto got = co_await std::move(reading);
+        if (got.code() == Code::NotFound) co_return Error(Code::Stale);
+        if (got) vfs.accessTimes.read(node, flags);
+        if (got.code() != Code::Conflict || !content->appends() || !node->uncommitted()) co_return got;
+        CO_TRY_OK(co_await vfs.commits.publish(node));
+    }
 }
 
 // Empty: the main loop is to copy the bytes itself.
@@ -291,8 +295,8 @@ Task<Result<std::vector<Buffer>>> File::pread(const Call& call, u64 offset, u64 
     return read(call, offset, size, flags_, true);
 }
 
-Task<Result<std::vector<Buffer>>> File::read(const Call& call, u64 offset, u64 size, int flags, bool check) {
-    return readNode(vfs_, call, opened(), {number_, call.pid()}, offset, size, flags, check);
+Task<Result<std::vector<Buffer>>> File::read(const Call& call, u64 offset, u64 size, int flags, bool check, bool former) {
+    return readNode(vfs_, call, opened(), {number_, call.pid()}, offset, size, flags, check, former);
 }
 
 Task<Result<>> File::write(const Call& call, Write what) {

@@ -38,7 +38,8 @@ public:
     // Returns fewer bytes only at the end of the file.
     Task<Result<std::vector<Buffer>>> pread(const Call& call, u64 offset, u64 size);
     // The same with the flags that the descriptor has by now. `check`: it looks for changes by other clients first.
-    Task<Result<std::vector<Buffer>>> read(const Call& call, u64 offset, u64 size, int flags, bool check);
+    // `former`: the bytes are for a cache, see Content::readFormer().
+    Task<Result<std::vector<Buffer>>> read(const Call& call, u64 offset, u64 size, int flags, bool check, bool former = false);
     // Writes all of the bytes. With O_APPEND they go to the end, as on Linux.
     Task<Result<>> pwrite(const Call& call, u64 offset, std::span<const u8> bytes) {
         return write(call, {offset, bytes, appends(), (flags_ & O_DSYNC) != 0});

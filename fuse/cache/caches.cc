@@ -17,7 +17,6 @@ constexpr u64 kSizeSinksIn = 100 * kMillisecond;
 constexpr u64 kBetweenFollows = 10 * kMillisecond;
 constexpr std::size_t kMostToExpire = 1'000'000; // further names expire by themselves
 constexpr u64 kKernelFollowsWithin = 10 * kSecond;
-constexpr u64 kLastByteWithin = kSecond;
 constexpr std::size_t kFollowedAtOnce = 1024;
 
 bool showsOther(const Node& node, const Attributes& now) { return !kernel(node).shows(now); }
@@ -27,7 +26,7 @@ bool showsOther(const Node& node, const Attributes& now) { return !kernel(node).
 // size. So a new size is told without a timeout at first, which leaves nothing to invalidate until the kernel has taken it in.
 double Caches::attributeTimeout(Node& node) {
     const u64 now = mount_.clock.now().value;
-    if (checksCallers(node)) return 0;
+    if (checksCallers(node) || Sizes::behind(node)) return 0;
     // The kernel keeps ACLs until it has to ask for the attributes. A lookup of a new name would put that off again and again.
     if (kernel(node).aclsOf.value_or(node.ctime()) != node.ctime()) return 0;
     if (kernel(node).resized) {
@@ -58,44 +57,22 @@ void Caches::forgetAttributes(Node& node) {
     // The kernel may not have made the inode yet, unless it is open. Then the repeated notice has to try again.
     if (node.uses.handles() > 0) kernel(node).cachedUntil = 0;
     kernel(node).sizeToldAt = 0;
+    if (const auto work = kernel(node).pageWork.lock()) work->invalidations++;
     // Its pages stay (a negative offset), so this waits for nobody.
     if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
 }
 
-// The kernel takes a size only together with the last byte, which could go over a change that a program has made in a mapping.
-Task<> Caches::raiseSize(NodePtr node) {
-    const std::shared_ptr<vfs::Content> content = node->content;
-    const u64 changed = node->changed;
-    const Attributes before = node->attributes;
-    const auto undisturbed = [&] {
-        return kernel(node).editors == 0 && node->changed == changed && !content->dirty() && !showsOther(*node, before) &&
-               !showsOther(*node, node->attributes);
-    };
-    if (!kernel(node).resized || before.size == 0 || !content || !offThread || !undisturbed()) co_return Ok{};
-    const u64 until = mount_.clock.now().value + kLastByteWithin;
-    const client::FileReader::Gone late = [&] { return mount_.clock.now().value >= until; };
-    const auto last = co_await content->read(before.size - 1, 1, &late);
-    if (!last || last->empty() || !undisturbed()) co_return Ok{};
-    const Job store = [ino = node->ino, at = before.size - 1, byte = *last->front().data()](const Session& session) {
-        session.storeByte(ino, at, byte);
-    };
-    co_await offThread(store);
-    if (!undisturbed()) (void)co_await mount_.dropPages(node->ino);
-    co_return Ok{};
-}
-
 Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
     // Direct handles use no pages, unless they are mapped.
-    if (!showsOther(*node, now) || (node->uses.direct() > 0 && kernel(node).editors == 0) || !mount_.dropPages) co_return Ok{};
-    CO_TRY_OK(co_await mount_.dropPages(node->ino));
-    kernel(node).cachedContent = now.content;
-    kernel(node).cachedGeneration = now.generation;
-    co_await raiseSize(node);
+    const bool old_pages = showsOther(*node, now) && (node->uses.direct() == 0 || kernel(node).editors > 0);
+    if (!old_pages && !Sizes::behind(*node)) co_return Ok{};
+    CO_TRY_OK(co_await mount_.sizes.reveal(node, Sizes::Pages::kDrop));
+    kernel(node).show(now);
     co_return Ok{};
 }
 
 bool Caches::follows(const Node& node) const {
-    const bool pages = kernel(node).editors > 0 || node.uses.handles() > node.uses.direct();
+    const bool pages = kernel(node).editors > 0 || node.uses.handles() > node.uses.direct() || Sizes::behind(node);
     return pages && node.content && !node.oursAlone() && mount_.dropPages;
 }
 

@@ -26,10 +26,6 @@ public:
     // The kernel asks for the attributes before it uses them again.
     void forgetAttributes(Node& node);
 
-    // copy_file_range() ends at the size that the kernel has, and does not ask for a newer one. This raises that size if the file
-    // has grown. The kernel must have dropped, or be about to drop, its pages from before that.
-    Task<> raiseSize(NodePtr node);
-
     // The kernel does not check its pages before it uses them for a mapping, sendfile() or copy_file_range(). So this drops the
     // pages of an open file if it has another generation now.
     void follow(const NodePtr& node);

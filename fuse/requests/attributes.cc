@@ -14,15 +14,16 @@ Task<Result<>> getattr(Mount& mount, Request& request, u64 ino, u64 handle) {
     if (handle != 0) { CO_TRY_OK(co_await checkLocks(mount.vfs, node, user)); } // the kernel may be about to read its pages
     if (checksCallers(*node)) { CO_TRY_OK(co_await checkEntrance(mount, node, request.caller())); }
     CO_TRY_OK(co_await mount.vfs.attributes.refresh(node));
+    (void)co_await mount.sizes.reveal(node, Sizes::Pages::kLeave);
     if (kernel(node).aclsOf) kernel(node).aclsOf = node->ctime(); // the kernel has dropped them before it asked
-    request.attr(mount.vfs.attributes.statOf(*node), node->attributes.birth, mount.caches.attributeTimeout(*node));
+    request.attr(mount.sizes.statOf(*node), node->attributes.birth, mount.caches.attributeTimeout(*node));
     co_return Ok{};
 }
 
 Task<Result<>> setattr(Mount& mount, Request& request, u64 ino, vfs::AttributeChange change, u64 handle) {
     const NodePtr node = mount.nodes.of(ino);
     CO_TRY_OK(co_await changeAttributes(mount.vfs, request, node, change, handle));
-    request.attr(mount.vfs.attributes.statOf(*node), mount.caches.attributeTimeout(*node));
+    request.attr(mount.sizes.statOf(*node), mount.caches.attributeTimeout(*node));
     co_return Ok{};
 }
 

@@ -7,10 +7,15 @@ namespace skua::fuse {
 
 namespace {
 
-Task<Result<>> read(Mount& mount, Request& request, FileHandle* handle, u64 offset, u64 size, int flags) {
+Task<Result<>> read(Mount& mount, Request& request, FileHandle* handle, u64 offset, u64 size, int flags, bool pages) {
     const OpenFiles::Reading reading(mount.openFiles, handle->number());
+    std::optional<Sizes::Filling> filling;
+    if (pages) filling.emplace(mount.clock, handle->node(), offset);
     // The kernel does not check for changes before a direct read, so the mount does.
-    CO_TRY(const auto got, co_await handle->read(request, offset, size, flags, handle->uncached || handle->direct()));
+    CO_TRY(const auto got, co_await handle->read(request, offset, size, flags, handle->uncached || handle->direct(), pages));
+    u64 bytes = 0;
+    for (const Buffer& piece : got) bytes += piece.size();
+    if (filling && bytes < size) { CO_TRY_OK(co_await filling->endsAfter(bytes)); }
     request.buffers(got);
     co_return Ok{};
 }
@@ -42,7 +47,8 @@ Task<Result<>> lseek(Mount& mount, Request& request, FileHandle* handle, u64 off
 } // namespace
 
 void onRead(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
-    serve(req, read, &handleOf(*fi), static_cast<u64>(offset), size, fi->flags);
+    const bool pages = fi->lock_owner == 0; // The kernel names an owner only for direct reads.
+    serve(req, read, &handleOf(*fi), static_cast<u64>(offset), size, fi->flags, pages);
 }
 
 void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t offset, fuse_file_info* fi) {

@@ -15,6 +15,7 @@ void handOut(Mount& mount, FileHandle& handle, fuse_file_info& fi, bool begins_e
     const bool alone = node->uses.handles() == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
     if (mount.directIo && (node->uses.direct() > 0 || alone)) handle.bypassCache();
     kernel(node).editors += handle.edits();
+    if ((fi.flags & O_ACCMODE) != O_WRONLY) node->content->keepFormer();
     const std::optional<u64> large = mount.options.direct_read;
     // Interrupts cannot ask /proc about a program that it does not see. This way the kernel reports signals during direct I/O.
     const bool unseen = handle.opener() == 0 && (fi.flags & O_DIRECT);
@@ -51,14 +52,18 @@ Task<Result<>> open(Mount& mount, Request& request, u64 ino, fuse_file_info fi) 
     const NodePtr node = mount.nodes.of(ino);
     auto handle = std::make_unique<FileHandle>(mount.vfs);
     CO_TRY_OK(co_await handle->open(request, node, fi.flags));
+    const bool first_reader = (fi.flags & O_ACCMODE) != O_WRONLY && !node->content->keepsFormer();
+    const bool keep = handle->cacheIsValid();
+    if (keep) mount.vfs.accessTimes.openedWithPages(node, fi.flags);
+    handOut(mount, *handle, fi, fi.flags & O_TRUNC);
+    const bool changed = !keep || !kernel(node).shows(node->attributes);
+    const bool unknown = first_reader && changed && kernel(node).resized && !node->dirty();
+    const Sizes::Pages pages = unknown ? Sizes::Pages::kUnknown : Sizes::Pages::kLeave;
+    (void)co_await mount.sizes.reveal(node, pages);
     if (const std::shared_ptr<Event> following = kernel(node).following) { // it would disturb the kernel's request for the size
         auto waiting = following->wait();
         (void)co_await waiting;
     }
-    const bool keep = handle->cacheIsValid();
-    if (!keep && node->uses.handles() == 1 && (fi.flags & O_ACCMODE) != O_WRONLY) co_await mount.caches.raiseSize(node);
-    if (keep) mount.vfs.accessTimes.openedWithPages(node, fi.flags);
-    handOut(mount, *handle, fi, fi.flags & O_TRUNC);
     const bool taken = request.open(fi);
     handedOut(mount, std::move(handle), taken);
     co_return Ok{};

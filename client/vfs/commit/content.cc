@@ -50,7 +50,16 @@ u64 Content::stored() const {
 
 void Content::adopt(const Attributes& now) {
     if (known_ && now.content != committed_.content) rewrites_++;
+    const bool other = known_ && (now.content != committed_.content || now.generation != committed_.generation);
+    if (other && keepsFormer_ && !former_) former_ = Former{base_, size_};
     committed_ = now;
+}
+
+// The changes lie over a new base.
+void Content::fitToBase() {
+    kept_ = std::min(committed_.size, cut_.value_or(committed_.size));
+    const auto last = overlay_.extents().rbegin();
+    if (!sized_) size_ = std::max({kept_, leastSize_, overlay_.empty() ? 0 : last->first + last->second.length});
 }
 
 void Content::opened(shard::Open::Reply reply) {
@@ -69,9 +78,7 @@ bool Content::heard(const Attributes& now) {
     if (dirty_ && (noBase() || now.size == 0 || appendFrom_)) return false;
     if (dirty_ && now.content == committed_.content && now.generation < committed_.generation) return false;
     adopt(now);
-    kept_ = std::min(now.size, cut_.value_or(now.size));
-    const auto last = overlay_.extents().rbegin();
-    if (!sized_) size_ = std::max({kept_, leastSize_, overlay_.empty() ? 0 : last->first + last->second.length});
+    fitToBase();
     base_.reset();
     return true;
 }
@@ -84,74 +91,82 @@ Task<Result<>> Content::ensureBase() {
         opened(std::move(reply));
         co_return Ok{};
     }
-    // There are changes already: what they were made over is what is kept.
-    if (!known_) {
-        kept_ = std::min(reply.attributes.size, cut_.value_or(reply.attributes.size));
-        if (!sized_) size_ = std::max(size_, reply.attributes.size);
-    } else {
-        kept_ = std::min(kept_, reply.attributes.size);
-    }
     adopt(reply.attributes);
+    if (!known_) {
+        kept_ = std::min(committed_.size, cut_.value_or(committed_.size));
+        if (!sized_) size_ = std::max(size_, committed_.size);
+    } else if (appendFrom_) { // They keep their place until the commit, and so does what they were made over.
+        cutBelowAppends_ = cutBelowAppends_ || committed_.size < kept_;
+        kept_ = std::min(kept_, committed_.size);
+    } else {
+        fitToBase();
+    }
     known_ = true;
     base_ = std::make_shared<client::FileReader>(client_, std::move(reply));
     co_return Ok{};
 }
 
-Task<Result<std::vector<Buffer>>> Content::readBase(u64 offset, u64 length, const client::FileReader::Gone* gone) {
-    for (int attempt = 0;; attempt++) {
-        CO_TRY_OK(co_await ensureBase());
-        const std::shared_ptr<client::FileReader> base = base_;
-        std::vector<Buffer> out;
-        if (!base && !noBase()) continue; // another one was heard of meanwhile
-        if (!base) {                      // it was truncated meanwhile
-            addZeros(length, out);
-            co_return out;
-        }
-        const u64 have = std::min(kept_, base->size());
-        const u64 n = offset < have ? std::min(length, have - offset) : 0;
-        if (n > 0) {
-            auto got = co_await base->pieces(offset, n, gone);
-            if (got.code() == Code::Stale && attempt < kReopen) {
-                if (base_ == base) base_.reset();
-                continue;
-            }
-            if (!got) co_return got.error();
-            out = std::move(*got);
-        }
-        addZeros(length - sizeOf(out), out);
-        co_return out;
-    }
-}
-
 Task<Result<std::vector<Buffer>>> Content::read(u64 offset, u64 length, const client::FileReader::Gone* gone) {
-    for (;;) {
+    for (int reopened = 0;;) {
+        if (!dirty_ || !noBase()) { CO_TRY_OK(co_await ensureBase()); }
+        if (!base_ && !noBase()) continue; // another one was heard of meanwhile
         const u64 before = commits_;
+        const std::weak_ptr<client::FileReader> base = base_;
         auto got = co_await readNow(offset, length, gone);
-        if (got && !got->empty() && offset + sizeOf(*got) > size_) continue; // It was cut meanwhile, and zeros fill the rest.
+        if (got.code() == Code::Stale && reopened++ < kReopen) {
+            if (base_ == base.lock()) base_.reset();
+            continue;
+        }
         // Bytes that were sent and let go of are elsewhere after a commit, and where they were they may be erased.
         if (got || commits_ == before) co_return got;
     }
 }
 
+Task<Result<std::vector<Buffer>>> Content::readFormer(u64 offset, u64 length, const client::FileReader::Gone* gone) {
+    for (;;) {
+        std::vector<Buffer> out;
+        if (!former_ || !former_->base || dirty_) {
+            CO_TRY(out, co_await read(offset, length, gone));
+            if (!former_) co_return out;
+        }
+        const std::shared_ptr<client::FileReader> base = former_->base;
+        if (base && !dirty_) out.clear();
+        const u64 from = offset + sizeOf(out), to = std::min(offset + length, former_->size);
+        if (from >= to) co_return out;
+        if (!base) { // The front end hears of the new end by this answer.
+            former_->size = std::min(former_->size, size_);
+            co_return out;
+        }
+        const auto rest = co_await base->pieces(from, to - from, gone);
+        if (rest) {
+            out.insert(out.end(), rest->begin(), rest->end());
+            co_return out;
+        }
+        if (gone && (*gone)()) co_return rest.error();
+        if (former_ && former_->base == base) former_->base.reset();
+    }
+}
+
+// All bytes are of the base that is there at the beginning, whatever is heard meanwhile.
 Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const client::FileReader::Gone* gone) {
-    if (!dirty_ || !noBase()) { CO_TRY_OK(co_await ensureBase()); }
+    if (cutBelowAppends_ && appendFrom_) co_return Error(Code::Conflict, "the file was cut below the bytes that are appended");
     std::vector<Buffer> out;
     if (offset >= size_) co_return out;
     length = std::min(length, size_ - offset);
-    if (overlay_.empty() && !noBase()) co_return co_await readBase(offset, length, gone);
+    const std::shared_ptr<client::FileReader> base = base_;
+    const u64 kept = noBase() ? 0 : std::min(kept_, base->size());
+    if (overlay_.empty() && offset + length <= kept) co_return co_await base->pieces(offset, length, gone);
     // What is ours is taken now; what is not is read meanwhile.
     struct Piece {
         u64 from, to;
         Buffer bytes;
         std::shared_ptr<Source> source;
-        bool base;
+        u64 of_base; // bytes; zeros follow them
     };
     std::vector<Piece> pieces;
-    const bool no_base = noBase();
-    const u64 kept = kept_;
     overlay_.each(offset, offset + length, [&](u64 from, u64 to, const Overlay::Extent* e, u64 in_extent) {
-        if (e) pieces.push_back(Piece{from, to, e->held() ? e->lend(in_extent, to - from) : Buffer(), e->source, false});
-        else pieces.push_back(Piece{from, to, Buffer(), nullptr, !no_base && from < kept});
+        if (e) pieces.push_back(Piece{from, to, e->held() ? e->lend(in_extent, to - from) : Buffer(), e->source, 0});
+        else pieces.push_back(Piece{from, to, Buffer(), nullptr, std::clamp(kept, from, to) - from});
     });
     for (Piece& p : pieces) {
         if (!p.bytes.empty()) {
@@ -159,11 +174,12 @@ Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const
         } else if (p.source) {
             CO_TRY(auto got, co_await p.source->read(p.from, p.to - p.from));
             for (Buffer& b : got) out.push_back(std::move(b));
-        } else if (p.base) {
-            CO_TRY(auto got, co_await readBase(p.from, p.to - p.from, gone));
-            for (Buffer& b : got) out.push_back(std::move(b));
         } else {
-            addZeros(p.to - p.from, out);
+            if (p.of_base > 0) {
+                CO_TRY(auto got, co_await base->pieces(p.from, p.of_base, gone));
+                for (Buffer& b : got) out.push_back(std::move(b));
+            }
+            addZeros(p.to - p.from - p.of_base, out);
         }
     }
     co_return out;
@@ -220,12 +236,14 @@ Result<> Content::write(u64 offset, std::span<const u8> bytes, bool append, Wall
     // What was written before memory ran out counts only if the program hears of it; it does not.
     if (!written) return written;
     size_ = std::max(size_, end);
+    if (former_) former_->size = std::max(former_->size, end);
     return Ok{};
 }
 
 void Content::truncate(u64 size, Wall now) {
     changed(now);
     appendFrom_.reset();
+    former_.reset();
     if (size == 0) rewrites_++;
     if (size == 0 && !fresh_) {
         whole_ = true;
@@ -247,6 +265,7 @@ void Content::truncate(u64 size, Wall now) {
 void Content::grow(u64 size, Wall now) {
     changed(now);
     appendFrom_.reset();
+    former_.reset();
     size_ = leastSize_ = size;
 }
 
@@ -264,7 +283,8 @@ void Content::discard() {
     rewrites_++;
     resetStream();
     overlay_.clear();
-    dirty_ = sized_ = whole_ = reserved_ = false;
+    former_.reset();
+    dirty_ = sized_ = whole_ = reserved_ = cutBelowAppends_ = false;
     leastSize_ = 0;
     cut_.reset();
     appendFrom_.reset();
@@ -393,8 +413,10 @@ void Content::committed(const Attributes& attributes, const std::vector<Patch>& 
         stream_.reset(); // all of it is in the file
     }
     const std::shared_ptr<client::FileReader> base = std::move(base_);
+    const u64 shown = former_ ? former_->size : size_;
     discard();
     rewrites_--; // The bytes stay the same.
+    if (keepsFormer_ && attributes.size != shown) former_ = Former{nullptr, shown};
     if (base.use_count() == 1 && base->follow(attributes, patches)) base_ = base;
     commits_++;
     fresh_ = false;

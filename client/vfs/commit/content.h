@@ -48,8 +48,21 @@ public:
     // The base is known afterwards.
     Task<Result<>> ensureBase();
     // Together `length`, or up to the end. `gone`: nobody wants them any more (client/data/reader.h); outlives the call.
+    // Conflict: another client has cut the file below bytes that were appended here. They need their commit first.
     Task<Result<std::vector<Buffer>>> read(u64 offset, u64 length, const client::FileReader::Gone* gone = nullptr);
     Task<Result<u64>> seek(u64 offset, bool data);
+
+    // --- for a front end that caches bytes and size, and cannot change both at once ------------------------
+    struct Former { // the file before the commits of other clients that were heard of since forgetFormer()
+        std::shared_ptr<client::FileReader> base; // null: its bytes are not known
+        u64 size = 0;                             // with the changes that were made here
+    };
+    void keepFormer() { keepsFormer_ = true; }
+    bool keepsFormer() const { return keepsFormer_; }
+    const std::optional<Former>& former() const { return former_; }
+    void forgetFormer() { former_.reset(); }
+    // As read(), but from the former version while that can be read. Under changes, it gives only what has been cut off.
+    Task<Result<std::vector<Buffer>>> readFormer(u64 offset, u64 length, const client::FileReader::Gone* gone);
 
     // --- changing: with the node's lock, the base known (or not needed) ------------------------------------
     // `copy`: empty, or a buffer from Memory that begins with the same bytes.
@@ -102,7 +115,7 @@ public:
 private:
     void adopt(const Attributes& now);
     Task<Result<std::vector<Buffer>>> readNow(u64 offset, u64 length, const client::FileReader::Gone* gone);
-    Task<Result<std::vector<Buffer>>> readBase(u64 offset, u64 length, const client::FileReader::Gone* gone);
+    void fitToBase();
     void changed(Wall now) {
         dirty_ = true;
         changes_++;
@@ -116,6 +129,8 @@ private:
     std::shared_ptr<Stream> stream_;
     std::vector<client::NewId> spent_;
     std::shared_ptr<client::FileReader> base_;
+    std::optional<Former> former_;
+    bool keepsFormer_ = false, cutBelowAppends_ = false;
     Attributes committed_;
     bool known_ = false; // committed_ is
     u64 leastSize_ = 0;  // to which it has grown without bytes

@@ -3,6 +3,7 @@
 #include <fstream>
 #include "client/data/edit.h"
 #include "client/vfs/commit/leaving.h"
+#include "client/vfs/file.h"
 #include "client/vfs/vfs.h"
 #include "fuse/waiting.h"
 #include "tests/unit/support/client_world.h"
@@ -54,24 +55,68 @@ TEST(Mount, ACommittedFileKeepsNoReservationAlive) {
     EXPECT_EQ(w.transport.asked["KeepReservation"], 1u);
 }
 
-TEST(Mount, AReadEndsWhereAnotherClientHasCutTheFileMeanwhile) {
-    Policy policy = geometry::defaultPolicy(8);
-    policy.cell = kPage;
-    policy.span = 4 * kPage; // so an open brings only the first spans
-    MountWorld w(8, policy);
-    const std::string bytes = World::bytes(5 * kMib);
-    const InodeId file = w.put("/f", bytes)->inode;
-    vfs::Content reader(w.client, w.mount.memory, file, false);
-    ASSERT_TRUE(w.run(reader.ensureBase()));
-    client::Edit cut;
-    cut.inode = file;
-    cut.cut = cut.size = 4 * kMib + 10;
-    ASSERT_TRUE(w.run(client::editFile(w.client, cut)));
-    const auto got = w.run(reader.read(4 * kMib, kMib, nullptr));
-    ASSERT_TRUE(got);
-    std::string all;
-    for (const Buffer& piece : *got) all += piece.view();
-    EXPECT_TRUE(all == bytes.substr(4 * kMib, 10)) << all.size() << " bytes";
+// A file that is open here, and whose later spans are gone once another client has changed it.
+class ChangedFile : public MountWorld, public ::testing::Test {
+public:
+    static Policy smallSpans() {
+        Policy policy = geometry::defaultPolicy(8);
+        policy.cell = kPage;
+        policy.span = 4 * kPage; // so an open brings only the first spans
+        return policy;
+    }
+    ChangedFile() : MountWorld(8, smallSpans()) {
+        EXPECT_TRUE(run(file.open(call, mount.nodes.of(put("/f", before)->inode.value), O_RDWR)));
+    }
+    ~ChangedFile() override { EXPECT_TRUE(run(file.close(call))); }
+
+    void writeHere(u64 offset, bool append) {
+        const u8 byte = 'x';
+        EXPECT_TRUE(run(file.write(call, {offset, {&byte, 1}, append})));
+    }
+    void cutElsewhere(const std::string& then_appended = "") {
+        client::Edit edit;
+        edit.inode = file.node()->id;
+        edit.cut = edit.size = kTail + 10;
+        EXPECT_TRUE(run(client::editFile(client, edit)));
+        edit.cut = edit.size = std::nullopt;
+        edit.append.push_back(Buffer::copyOf(then_appended));
+        if (!then_appended.empty()) EXPECT_TRUE(run(client::editFile(client, edit)));
+    }
+    std::string read(u64 offset) {
+        const auto got = run(file.read(call, offset, kMib, 0, false));
+        if (!got) return got.error().message();
+        std::string all;
+        for (const Buffer& piece : *got) all += piece.view();
+        return all;
+    }
+
+    static constexpr u64 kTail = 4 * kMib;
+    const std::string before = bytes(kTail + 100), rest = before.substr(kTail, 10);
+    vfs::Call call{{}};
+    vfs::File file{mount};
+};
+
+TEST_F(ChangedFile, AReadEndsWhereTheFileWasCut) {
+    cutElsewhere();
+    EXPECT_EQ(read(kTail), rest);
+}
+
+TEST_F(ChangedFile, AReadEndsWhereTheFileWasCutUnderUncommittedWrites) {
+    writeHere(0, false);
+    cutElsewhere();
+    EXPECT_EQ(read(kTail), rest);
+}
+
+TEST_F(ChangedFile, UncommittedAppendsFollowTheEndWhereTheFileWasCut) {
+    writeHere(0, true);
+    cutElsewhere();
+    EXPECT_EQ(read(kTail), rest + "x");
+}
+
+TEST_F(ChangedFile, NewBytesAreNotCutToTheOldLength) {
+    const std::string more(200, 'n');
+    cutElsewhere(more);
+    EXPECT_EQ(read(kTail), rest + more);
 }
 
 TEST(Mount, WhatWasStoredInVainIsGivenBackWithTheCommit) {
