@@ -16,6 +16,8 @@ inline constexpr u64 kHoldFor = 30 * kMinute;
 inline constexpr u32 kMostBulk = 4'096;           // then the rest waits for the next entry
 inline constexpr u64 kAnswerAtMost = 1 * kSecond; // an answer waits for another shard this long
 
+class Crowding;
+
 struct Reading {
     const store::Reader& rows;
     raft::Time now;
@@ -25,6 +27,7 @@ struct Reading {
     const net::Keys& keys;
     const Disks* disks = nullptr;        // on a leader; null in apply()
     const net::Limits* limits = nullptr; // of the sender's key
+    Crowding* crowding = nullptr;        // for a leader's reads, if there are `disks`
 
     // To which the sender is confined.
     InodeId volume() const { return limits ? limits->volume : InodeId{}; }

@@ -279,7 +279,8 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
     if (!decodeRequest(command.body, request)) return raft::Answer{kUndecodable, {}};
     const ShardConfig* c = config(rows);
     if (!c) return raft::Answer{kNotFormatted, {}};
-    const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get(), command.limits.get()};
+    Crowding* const crowding = leading_ && disks_ ? &leading_->repairs.crowding() : nullptr;
+    const Reading reading{rows, now, command.client, command.server, *c, keys_, disks_.get(), command.limits.get(), crowding};
     if (auto allowed = guard(reading, request); !allowed) return raft::Answer{allowed.error(), {}};
     if (auto unleased = recallLeases(reading, request); !unleased) return raft::Answer{unleased.error(), {}};
     return std::visit(
@@ -381,6 +382,7 @@ void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command&
         if (done) leading_->pauses.applied(request);
         if (done) leading_->watchers.wrote(command.client, rows);
         if (done) leading_->quotas.wrote(rows, c->shard);
+        if (done && disks_) leading_->repairs.crowding().wrote(rows, *disks_);
         leading_->writers.note(command.client, now.age);
         for (ShardId to : ctx.sent) leading_->sending[to].more = true;
         const bool purged = std::holds_alternative<Purge>(request);

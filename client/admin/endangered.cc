@@ -77,9 +77,11 @@ Task<> askShard(Asking& all, ShardId shard) {
 std::string Endangered::text() const {
     if (contents == 0) return {};
     const char* least = complete ? "" : "at least ";
-    std::string text =
-        fmt::format("{}{} {} blocks, and may be lost with the next disk; `skua find --endangered` lists the files\n", least,
-                    contents, contents == 1 ? "file or past version misses" : "files or past versions miss");
+    std::string text = fmt::format(
+        "{}{} {} several in one failure domain, and may be lost with the next failure; `skua find --endangered` lists the "
+        "files\n",
+        least, contents,
+        contents == 1 ? "file or past version misses blocks or has" : "files or past versions miss blocks or have");
     if (unreadable > 0)
         text +=
             fmt::format("{}{} of them cannot be read, because more blocks are lost than parity can replace\n", least, unreadable);

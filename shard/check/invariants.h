@@ -15,11 +15,13 @@
 //     busy 1                                every message still in the outbox: 1 and 3 may not hold yet
 #pragma once
 
+#include <functional>
 #include "shard/context.h"
 
 namespace skua::shard::invariants {
 
 using Problems = std::vector<std::string>;
+using SpanVisitor = std::function<void(const SpanRecord&)>;
 
 // Everything within one shard, at once.
 Problems checkShard(const store::Reader&);
@@ -30,8 +32,9 @@ Problems checkAcross(const std::vector<const store::Reader*>& shards);
 // is none of ours. All but 9 (countPart) and what needs everything at once (contents that nobody names, or two).
 // Looks at no more than `rows`: the entries of a directory and the spans of a content count, too, and may take several parts.
 // What changes in between is not judged, or judged by what it was: look twice before you believe a problem.
+// `each_span` gets the spans, for the part of 4 that the rows alone cannot tell.
 Result<> checkPart(const store::Reader&, std::string& cursor, u32 rows, Problems& problems, std::vector<std::string>& facts,
-                   bool volumes = false);
+                   bool volumes = false, const SpanVisitor& each_span = {});
 // 9 in parts, likewise: adds what the totals should be because of these rows.
 Result<> countPart(const store::Reader&, std::string& cursor, u32 rows, TotalsRow& counted, u64* volumes = nullptr);
 // What `volumes` should add up to (totals::digestOf).

@@ -49,6 +49,7 @@ struct Step {
     Unfinished unfinished;
     std::string jump;             // the visitor has seen to all rows up to this key
     ContentId bare_from, bare_to; // contents from the first up to, but not including, the second have no spans
+    SpanVisitor each_span;
 
     bool spend() {
         if (budget == 0) return false;
@@ -158,6 +159,7 @@ bool checkContent(const store::Reader& rows, ContentId content, Step& step, Prob
                 found.next = key.offset;
                 return finished = false;
             }
+            if (step.each_span) step.each_span(s);
             if (snapshots::isKept(key.offset)) return checkSpanRow(content, key, s, s.offset, seen, on, out), true;
             const bool begins_part = in_parts && s.offset > found.covered && s.offset % kPartStride == 0;
             checkSpanRow(content, key, s, begins_part ? s.offset : found.covered, seen, on, out);
@@ -479,8 +481,9 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
 } // namespace
 
 Result<> checkPart(const store::Reader& rows, std::string& cursor, u32 budget, Problems& problems,
-                   std::vector<std::string>& facts, bool volumes) {
+                   std::vector<std::string>& facts, bool volumes, const SpanVisitor& each_span) {
     return inParts("ievptIEUDTFSGHogq", cursor, budget, [&](char table, std::string& after, Step& step) {
+        step.each_span = each_span;
         return checkTable(rows, table, after, step, problems, facts, volumes);
     });
 }

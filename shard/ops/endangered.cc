@@ -1,9 +1,11 @@
-// Endangered: which contents miss blocks. The on-service rows name the candidates, so contents that are whole are not looked at.
+// Endangered: which contents miss blocks, or have several in one failure domain. The on-service rows name the candidates, so
+// contents on other disks are not looked at.
 #include <algorithm>
 #include "shard/content/contents.h"
 #include "shard/content/uploads.h"
 #include "shard/ops/apply.h"
 #include "shard/repair/candidates.h"
+#include "shard/repair/crowding.h"
 
 namespace skua::shard {
 namespace {
@@ -20,8 +22,14 @@ Result<Endangered::Reply> read(const Reading& r, const Endangered& op) {
     std::set<BlockServiceId> lost(op.lost.begin(), op.lost.end());
     lost.insert(BlockServiceId{}); // blocks that were left out, or are bad
     const auto missing = [&](const BlockRef& b) { return b.bad || lost.contains(b.service); };
+    const auto crowded = [&](const SpanRecord& span) { return r.disks && SpanDomains(span, *r.disks).surplus() > 0; };
+    std::set<BlockServiceId> searched = lost;
+    if (r.crowding) {
+        r.crowding->follow(*r.disks);
+        searched.insert(r.crowding->suspects().begin(), r.crowding->suspects().end());
+    }
 
-    const Candidates next = contentsOn(r.rows, lost, op.content, kMostCandidates);
+    const Candidates next = contentsOn(r.rows, searched, op.content, kMostCandidates);
     Endangered::Reply reply;
     std::size_t spans = 0;
     for (const ContentId content : next.contents) {
@@ -38,7 +46,7 @@ Result<Endangered::Reply> read(const Reading& r, const Endangered& op) {
                 }
                 if (span.repeats) return true;
                 const auto n = std::count_if(span.blocks.begin(), span.blocks.end(), missing);
-                found.spans += n > 0;
+                found.spans += n > 0 || crowded(span);
                 found.unreadable += n > span.geometry.parity;
                 return true;
             },

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <map>
 #include <set>
+#include <utility>
 #include "core/data/geometry.h"
 #include "core/data/placement.h"
 
@@ -14,18 +15,21 @@ void Disks::install(const registry::ClusterMap& map) {
     for (const registry::ServerRow& server : map.servers)
         of_server[server.id.value] = domains.emplace(server.domain, domains.size() + 1).first->second;
     std::unordered_map<u32, Disk> now;
-    std::vector<bool> taken(domains.size() + 1);
+    std::unordered_map<u32, std::size_t> list_of; // by domain: its place in takers_
     takers_.clear();
     for (const registry::DiskRow& row : map.disks) {
         const Disk disk{row.incarnation, row.state, of_server[row.server.value], row.disk_class};
         now[row.id.value] = disk;
         last_ = std::max(last_, row.id);
-        if (row.state != registry::DiskState::kUp || taken[disk.domain]) continue;
-        taken[disk.domain] = true;
-        takers_.push_back(row.id);
+        if (row.state != registry::DiskState::kUp) continue;
+        const auto [list, first] = list_of.emplace(disk.domain, takers_.size());
+        if (first) takers_.emplace_back();
+        takers_[list->second].push_back(row.id);
     }
-    if (changes_ == 0 || now != disks_) changes_++;
-    disks_ = std::move(now);
+    if (changes_ == 0 || now != disks_) {
+        changes_++;
+        noteJoined(map, std::exchange(disks_, std::move(now)));
+    }
     policy_ = map.policy;
     std::vector<u32> there;
     for (const registry::DiskRow& row : map.disks)
@@ -38,6 +42,41 @@ void Disks::install(const registry::ClusterMap& map) {
         first = id + 1;
     }
     if (first <= last_.value) away_[last_.value] = first;
+}
+
+// Of the disks of a domain, the largest group that was together before has stayed, and the others have joined it. So a domain
+// that only gets another name costs nothing.
+void Disks::noteJoined(const registry::ClusterMap& map, const std::unordered_map<u32, Disk>& before) {
+    struct Members {
+        std::size_t count = 0;
+        std::map<u32, std::vector<BlockServiceId>> from; // by their domain before; 0: they were lost, or it is not known
+    };
+    std::map<u32, Members> domains;
+    for (const registry::DiskRow& row : map.disks) {
+        if (standing(row.id) == Standing::kLost) continue;
+        Members& members = domains[domain(row.id)];
+        members.count++;
+        if (const auto old = before.find(row.id.value); old != before.end())
+            members.from[old->second.state == registry::DiskState::kDead ? 0 : old->second.domain].push_back(row.id);
+        else if (row.incarnation > Incarnation{1}) members.from[0].push_back(row.id);
+    }
+    shareDomains_ = false;
+    for (const auto& [_, members] : domains) {
+        if (members.count < 2) continue;
+        shareDomains_ = true;
+        const auto size = [](const auto& group) { return group.first == 0 ? 0 : group.second.size(); };
+        const auto stayed = std::ranges::max_element(members.from, {}, size);
+        for (const auto& [origin, group] : members.from)
+            if (origin == 0 || origin != stayed->first)
+                for (const BlockServiceId disk : group) joined_[disk] = changes_;
+    }
+}
+
+std::vector<BlockServiceId> Disks::joinedSince(u64 changes) const {
+    std::vector<BlockServiceId> found;
+    for (const auto& [disk, change] : joined_)
+        if (change > changes) found.push_back(disk);
+    return found;
 }
 
 void Disks::findRoom(const std::vector<registry::DiskHint>& hints) {

@@ -45,8 +45,13 @@ public:
     bool takesBlocks(BlockServiceId disk) const { return state(disk) == registry::DiskState::kUp; }
     // Failure domains are numbered anew with each map. 0: the disk is not known.
     u32 domain(BlockServiceId disk) const;
-    // Those that have a disk that takes blocks; in each a disk of that kind.
-    const std::vector<BlockServiceId>& takers() const { return takers_; }
+    // The disks that take blocks: a list for each failure domain that has any.
+    const std::vector<std::vector<BlockServiceId>>& takers() const { return takers_; }
+    // Whether a failure domain has several disks that are not lost.
+    bool shareDomains() const { return shareDomains_; }
+    // The disks that have joined others in a failure domain since changes() had this value: they have moved, or come back from
+    // the dead. In the first map, those that have ever moved to another server count.
+    std::vector<BlockServiceId> joinedSince(u64 changes) const;
     // Null: the disk is not known.
     const std::string* classOf(BlockServiceId disk) const;
     // Disks of this class that have lately reported room for repairs, one in each failure domain.
@@ -73,15 +78,18 @@ private:
         std::string disk_class;
         friend bool operator==(const Disk&, const Disk&) = default;
     };
+    void noteJoined(const registry::ClusterMap& map, const std::unordered_map<u32, Disk>& before);
+
     std::unordered_map<u32, Disk> disks_; // never iterated
     std::map<u32, u32> away_{{0, 0}};     // runs of nextAway(): the last id, and the first
-    std::vector<BlockServiceId> takers_;
+    std::vector<std::vector<BlockServiceId>> takers_;
+    std::map<BlockServiceId, u64> joined_;                        // with which of the changes
     std::map<std::string, std::vector<BlockServiceId>> withRoom_; // by class
     BlockServiceId last_;                                         // the highest that a map had
     u64 changes_ = 0, capacity_ = 0, reports_ = 0;
     Policy policy_;
     Pressure pressure_{};
-    bool tight_ = false, exhausted_ = false;
+    bool tight_ = false, exhausted_ = false, shareDomains_ = false;
 };
 
 } // namespace skua::shard

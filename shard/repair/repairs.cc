@@ -29,7 +29,8 @@ std::string whyOf(const BlockRef& block, const Disks& disks) {
         return fmt::format("disk {} is {}", block.service.value,
                            disks.state(block.service) == registry::DiskState::kDead ? "dead" : "removed");
     if (block.bad) return fmt::format("it is bad on disk {}", block.service.value);
-    return fmt::format("disk {} is being drained", block.service.value);
+    if (disks.standing(block.service) == Standing::kLeaving) return fmt::format("disk {} is being drained", block.service.value);
+    return fmt::format("disk {} shares its failure domain with another block", block.service.value);
 }
 
 // A block stays in the class of its disk. If that disk is not known, the other blocks of the span tell the class.
@@ -61,11 +62,13 @@ Damage damageOf(const SpanRecord& span, const Disks& disks) {
         d.bad += !lost && b.bad;
         d.leaving += !lost && !b.bad && disks.standing(b.service) == Standing::kLeaving;
     }
+    if (disks.shareDomains()) d.crowded = SpanDomains(span, disks).surplus();
     return d;
 }
 
 std::optional<u8> blockFor(const SpanRecord& span, const Disks& disks, BlockServiceId disk) {
     const u32 domain = disks.domain(disk);
+    const SpanDomains domains(span, disks);
     std::optional<u8> lost, lost_here, bad, leaving, here;
     for (std::size_t i = 0; i < span.blocks.size(); i++) {
         const BlockRef& b = span.blocks[i];
@@ -78,16 +81,28 @@ std::optional<u8> blockFor(const SpanRecord& span, const Disks& disks, BlockServ
             continue;
         }
         const bool replaceable = b.bad || standing == Standing::kLeaving;
-        if (b.service == disk || disks.domain(b.service) == domain) {
-            if (here || !replaceable) return std::nullopt;
-            here = index;
-        }
+        if (b.service == disk) return replaceable ? std::optional(index) : std::nullopt;
+        if (replaceable && !here && domains.of(i) == domain) here = index;
         if (b.bad && !bad) bad = index;
         if (standing == Standing::kLeaving && !leaving) leaving = index;
     }
-    for (const auto& one : {here, lost_here, lost, bad})
-        if (one) return one;
-    return leaving;
+    if (here) return here;
+    if (domains.blocksIn(domain) == 0)
+        for (const auto& one : {lost_here, lost, bad, leaving})
+            if (one) return one;
+    const std::optional<u8> crowded = domains.mostCrowded();
+    return crowded && domains.spreads(*crowded, domain) ? crowded : std::nullopt;
+}
+
+// Among one more domain than the span has blocks there is one without any of them. In a domain, all disks without one are alike.
+bool hasTaker(const SpanRecord& span, const Disks& disks) {
+    const auto unused = [&](BlockServiceId disk) { return std::ranges::count(span.blocks, disk, &BlockRef::service) == 0; };
+    const std::span takers(disks.takers());
+    return std::ranges::any_of(takers.first(std::min(takers.size(), span.blocks.size() + 1)), [&](const auto& domain) {
+        const auto disk = std::ranges::find_if(domain, unused);
+        if (disk != domain.end()) return blockFor(span, disks, *disk).has_value();
+        return std::ranges::any_of(domain, [&](BlockServiceId used) { return blockFor(span, disks, used).has_value(); });
+    });
 }
 
 // --- the search -----------------------------------------------------------------------------------------------
@@ -99,8 +114,10 @@ void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now
         overdue_.clear();
         complete_ = false;
     }
+    if (hasNewSuspects()) complete_ = false;
     changes_ = disks.changes();
-    services_.clear();
+    services_ = crowding_.suspects();
+    crowding_.surveyBegins();
     for (const BlockServiceId service : awayServicesIn<OnServices>(rows, disks)) services_.insert(service);
     surveying_ = true;
     began_ = now;
@@ -115,13 +132,15 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
     const bool hurries = surveying_ && !complete_ && now.value <= looked_.value + kOnTimeNs;
     step_ = std::clamp(hurries ? step_ + kMorePerLook : step_ / 2, kLeastPerLook, kMostPerLook);
     looked_ = now;
+    crowding_.follow(disks);
+    crowding_.patrol(rows, disks, now);
     // Another disk has died, perhaps: what has lost most comes first. Disks that come and go must not keep it from its end.
     const bool changed = changes_ != disks.changes();
     if (surveying_ && changed && now.value >= began_.value + kLongestRestNs) surveying_ = false;
     if (!surveying_) {
         const bool idle = queue_.size() < kFewQueued && known_.spans > queue_.size() + underWay_.size();
         if (queue_.size() < kFewQueued) next_ = std::min(next_, Age{ended_.value + kLongestRestNs});
-        if (now < next_ && !changed && !(idle && now.value >= ended_.value + kRestNs)) return;
+        if (now < next_ && !changed && !hasNewSuspects() && !(idle && now.value >= ended_.value + kRestNs)) return;
         beginSurvey(rows, disks, now);
     }
     std::size_t spans = 0;
@@ -150,6 +169,9 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
     }
     surveying_ = false;
     known_ = found_;
+    crowding_.surveyEnds();
+    // A disk that becomes a suspect from now on needs another survey.
+    std::erase_if(services_, [&](BlockServiceId disk) { return !crowding_.suspects().contains(disk); });
     complete_ = changes_ == disks.changes();
     ended_ = now;
     const u64 rest = std::max(10 * (now.value - began_.value), disks.awayRuns() * kRestPerRunNs);
@@ -161,15 +183,12 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
 void Repairs::note(ContentId content, const SpanRecord& span, const Disks& disks, Tally& tally) {
     const Damage damage = damageOf(span, disks);
     if (span.repeats || !damage.needsRepair()) return;
+    if (damage.crowded > 0) crowding_.see(span, disks);
     if (!damage.readable(span)) {
         tally.unreadable++;
         return;
     }
-    // Among one more domain than the span has blocks there is one without any of them.
-    const auto& takers = disks.takers();
-    const std::size_t tried = std::min<std::size_t>(takers.size(), span.blocks.size() + 1);
-    if (std::none_of(takers.begin(), takers.begin() + static_cast<std::ptrdiff_t>(tried),
-                     [&](BlockServiceId disk) { return blockFor(span, disks, disk).has_value(); })) {
+    if (!hasTaker(span, disks)) {
         PROBE("a span waits for another failure domain");
         tally.blocked++;
         return;
@@ -252,19 +271,16 @@ Result<> Repairs::admit(const SpanRecord& span, const Disks& disks, const Replac
     const auto task = underWay_.find({op.content, op.offset});
     if (disks.standing(op.block.service) == Standing::kLost)
         return Error(Code::Stale, fmt::format("disk {} is dead or removed", op.block.service.value));
-    if (op.index < span.blocks.size()) {
-        const BlockRef& old = span.blocks[op.index];
-        const bool moves = task != underWay_.end() && task->second.from == old.service;
-        if (old.id == op.old_id && old.service.value != 0 && !old.bad && !moves &&
-            disks.standing(old.service) == Standing::kThere)
-            return Error(Code::Conflict, "the old block is there again");
-    }
-    for (std::size_t i = 0; i < span.blocks.size(); i++) {
-        const BlockRef& b = span.blocks[i];
-        if (i == op.index || b.service.value == 0 || disks.standing(b.service) == Standing::kLost) continue;
-        if (disks.domain(b.service) != 0 && disks.domain(b.service) == disks.domain(op.block.service))
-            return Error(Code::Conflict, "another block of the span is in that failure domain by now");
-    }
+    if (op.index >= span.blocks.size()) return Ok{}; // apply() refuses it
+    const SpanDomains domains(span, disks);
+    const u32 to = disks.domain(op.block.service);
+    if (to != 0 && domains.spreads(op.index, to)) return Ok{};
+    const BlockRef& old = span.blocks[op.index];
+    const bool moves = task != underWay_.end() && task->second.from == old.service;
+    if (old.id == op.old_id && old.service.value != 0 && !old.bad && !moves && disks.standing(old.service) == Standing::kThere)
+        return Error(Code::Conflict, "the old block is there again");
+    if (domains.of(op.index) != to && domains.blocksIn(to) > 0)
+        return Error(Code::Conflict, "another block of the span is in that failure domain by now");
     return Ok{};
 }
 
@@ -320,7 +336,7 @@ void Repairs::fill(GetRepairs::Reply& reply, Age now) const {
     for (const auto& [place, task] : underWay_) reply.under_way += task.from.value == 0;
     reply.spans_per_hour = static_cast<u64>(spans_.of(now) * 3600);
     reply.bytes_per_s = static_cast<u64>(bytes_.of(now));
-    reply.complete = complete_;
+    reply.complete = complete_ && !hasNewSuspects();
 }
 
 } // namespace skua::shard

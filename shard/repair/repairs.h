@@ -2,8 +2,8 @@
 // a new leader finds everything again.
 //
 //   rows `o SERVICE content` ──look()──► queued, the most endangered first ──take()──► under way ──ReplaceBlock──► whole
-//   of lost and drained disks               ▲                                              │
-//                                           └────────── not done within kTaskNs ───────────┘
+//   of lost and drained disks,              ▲                                              │
+//   and of suspects (crowding.h)            └────────── not done within kTaskNs ───────────┘
 //
 // Block services ask for work when the registry says that there is some (registry/summaries.h). So who gets a block is alive and
 // has room, each service sets its own pace, and the leader neither sends requests nor watches them. A repair that is given out
@@ -16,6 +16,7 @@
 #include <set>
 #include "core/store/kv.h"
 #include "shard/messages.h"
+#include "shard/repair/crowding.h"
 #include "shard/repair/disks.h"
 
 namespace skua::shard {
@@ -32,17 +33,19 @@ struct Damage {
     u32 bad = 0;     // blocks of which parts can perhaps be read: the last resort
     u32 missing = 0; // on lost disks, bad, or left out when it was written
     u32 leaving = 0; // of those left, on disks that are being drained
-    bool needsRepair() const { return missing + leaving > 0; }
+    u32 crowded = 0; // beyond the first of each failure domain
+    bool needsRepair() const { return missing + leaving + crowded > 0; }
     bool readable(const SpanRecord& span) const { return left + bad >= span.geometry.data; }
-    // Blocks that may be lost before bytes are.
-    u8 spare(const SpanRecord& span) const {
-        return static_cast<u8>(std::max<u32>(left, span.geometry.data) - span.geometry.data);
-    }
+    // Failure domains that may be lost before bytes are, at least.
+    u8 spare(const SpanRecord& span) const { return static_cast<u8>(left - std::min(left, span.geometry.data + crowded)); }
 };
 Damage damageOf(const SpanRecord& span, const Disks& disks);
 
-// The block of the span that `disk` may write again: the span has no other one in its failure domain. None: there is no such.
+// The block of the span that `disk` may write again. The span has no block in the disk's failure domain, or the block is in that
+// domain already, or it leaves one that has at least two blocks more. None: there is no such.
 std::optional<u8> blockFor(const SpanRecord& span, const Disks& disks, BlockServiceId disk);
+// Whether blockFor() has a block for any disk that takes blocks.
+bool hasTaker(const SpanRecord& span, const Disks& disks);
 // The block that may move between these disks so that the span still has at most one in each failure domain. None: there is no
 // such, or the span needs repair.
 std::optional<u8> movable(const SpanRecord& span, const Disks& disks, BlockServiceId from, BlockServiceId to);
@@ -58,6 +61,7 @@ public:
     void fill(GetRepairs::Reply& reply, Age now) const;
     bool hasWork() const; // block servers should call take()
     bool surveying() const { return surveying_; }
+    Crowding& crowding() { return crowding_; }
     // Disks that were removed some time ago and never take their garbage: for RetireService.
     std::vector<BlockServiceId> toRetire(const store::Reader& rows, const Disks& disks, Age now);
 
@@ -87,6 +91,7 @@ private:
         void add(Age now, double amount);
     };
     void beginSurvey(const store::Reader& rows, const Disks& disks, Age now);
+    bool hasNewSuspects() const { return !std::ranges::includes(services_, crowding_.suspects()); }
     void endLate(const store::Reader& rows, const Disks& disks, Age now);
     void note(ContentId content, const SpanRecord& span, const Disks& disks, Tally& tally);
     void giveTo(const store::Reader& rows, const Disks& disks, const RepairTaker& taker, Age now, std::vector<Repair>& out);
@@ -104,6 +109,7 @@ private:
                  std::size_t& looks, std::vector<Repair>& out);
     void moved(const SpanRecord& span, BlockServiceId from, Age now);
 
+    Crowding crowding_;
     std::set<Queued> queue_;
     std::map<Place, Task> underWay_;
     std::set<Place> overdue_; // queued again because a disk did not finish them: any class may take them

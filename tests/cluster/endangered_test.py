@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Files that miss blocks are shown, and those who wait for a registry that moved go on."""
-import json, os, socket, subprocess, sys, time
+import json, os, pathlib, socket, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, can_mount, limit, main, promise, wait_for
@@ -34,6 +34,27 @@ def files_that_miss_blocks_are_counted_and_listed():
         c.skua("rm", "/short")
         found = c.skua("find", "--endangered")
         assert found.stdout == b"/whole\n" and b"1 past version misses blocks" in found.stderr, found
+
+
+@promise
+def blocks_in_one_failure_domain_are_shown_until_they_have_moved_apart():
+    with Cluster(disks=3, shards=1) as c:       # three copies
+        c.skua("put", "/f", input=MIB)
+        c.kill("blocks-1")
+        command = pathlib.Path(c.dir, "run", "blocks-1.cmd")
+        command.write_text(command.read_text().replace("--domain\nblocks-1\n", "--domain\nblocks-0\n"))
+        c.start("blocks-1")
+        wait_for(lambda: c.skua("find", "--endangered").stdout == b"/f\n", 30, "an endangered file")
+        c.kill("shard-0")
+        c.start("shard-0")
+        wait_for(lambda: "no failure domain left" in c.status_text(), 30, "the new leader's count")
+        assert "several in one failure domain" in c.status_text(), c.status_text()
+        c.cluster("add-disk")
+        wait_for(lambda: c.skua("find", "--endangered").stdout == b"", 30, "the repair")
+        assert c.skua("admin", "fsck").stdout == b"no problems found\n"
+        for name in ("blocks-0", "blocks-1", "blocks-2"):
+            c.kill(name)
+        assert c.skua("cat", "/f").stdout == MIB
 
 
 def moved(c, name):

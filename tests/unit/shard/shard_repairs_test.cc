@@ -21,9 +21,10 @@ struct World : ContentWorld {
         for (const auto& [id, state] : states) {
             registry::ServerRow server;
             server.id = {id};
-            server.domain = "d" + std::to_string(id % 100);
+            server.domain = "d" + std::to_string(domains.contains(id) ? domains[id] : id % 100);
             map.servers.push_back(server);
             map.disks.push_back({.id = {id}, .server = {id}, .disk_class = classes[id], .state = state, .incarnation = {1}});
+            if (moved.contains(id)) map.disks.back().incarnation = {2};
         }
         disks->install(map);
     }
@@ -71,6 +72,8 @@ struct World : ContentWorld {
     }
     std::map<u32, registry::DiskState> states = {{1, {}}, {2, {}}, {3, {}}, {4, {}}, {5, {}}, {6, {}}};
     std::map<u32, std::string> classes;
+    std::map<u32, u32> domains; // of disks that are in another one than usual
+    std::set<u32> moved;        // to another server
     bool leads = false;
     Nobody nobody;
 };
@@ -403,6 +406,166 @@ TEST(Repairs, TheGarbageOfARemovedDiskIsForgotten) {
         EXPECT_EQ(w.read(TakeGarbage{{2}, 10}, true)->blocks.size(), i == 0 ? 1 : 0);
     }
     EXPECT_EQ(w.read(TakeGarbage{{3}, 10}, true)->blocks.size(), 1);
+}
+
+// Files have copies on disks 1, 2 and 3, and failure domain 1 has two disks.
+struct WorldWithRacks : World {
+    WorldWithRacks() { set(101, kUp); }
+    void put(u32 disk, u32 domain) {
+        domains[disk] = domain;
+        install();
+    }
+    // The process starts again, and knows only the present map.
+    void restart() {
+        *disks = {};
+        install();
+        shard->started(kv, now, nobody);
+        leads = true;
+    }
+    u64 endangered() {
+        u64 spans = 0;
+        for (Endangered ask;;) {
+            const auto reply = read(ask).value();
+            for (const EndangeredContent& content : reply.contents) spans += content.spans;
+            if (reply.end) return spans;
+            ask.content = reply.content;
+            ask.offset = reply.offset;
+        }
+    }
+    std::set<std::string> fsck() {
+        std::set<std::string> found;
+        Check ask;
+        do {
+            const auto reply = read(ask).value();
+            found.insert(reply.problems.begin(), reply.problems.end());
+            ask.cursor = reply.cursor;
+        } while (!ask.cursor.value.empty());
+        return found;
+    }
+    // Returns how many blocks were written.
+    u32 repairAll() {
+        auto repair = reserve(0, true);
+        u32 written = 0;
+        for (int round = 0; round < 4; round++) {
+            lead();
+            for (const auto& [disk, state] : states)
+                for (const Repair& r : take(disk)) written += finish(repair, r).has_value();
+        }
+        return written;
+    }
+    // Rows of whole spans, more than a leader reads in a second, that come before those of `ids`.
+    void addManySpans() {
+        const ContentId content = ids.content();
+        SpanRecord row = span(ids, content, 0, 4'096, kCopies, 4).span;
+        store::Transaction t(kv);
+        for (row.offset = 0; row.offset < 12'000 * 4'096; row.offset += 4'096) SpanRows::put(t, {content, row.offset}, row);
+        kv.write(t.writes());
+    }
+    Ids ids = reserve();
+};
+
+TEST(Crowding, SpansAreEndangeredUntilRepairHasMovedTheirBlocksApart) {
+    WorldWithRacks w;
+    w.file(w.ids, "a", {4'096, 4'096});
+    w.lead();
+    w.put(2, 1);
+    EXPECT_EQ(w.endangered(), 2) << "at once";
+    ASSERT_EQ(w.fsck().size(), 1);
+    EXPECT_TRUE(w.fsck().begin()->starts_with("disks 1 and 2 are in one failure domain"));
+    w.lead();
+    EXPECT_EQ(w.progress().spans, 2);
+    EXPECT_TRUE(w.take(101).empty()) << "it is in that domain, too";
+    EXPECT_TRUE(w.move(4, {3}).empty()) << "rebalancing waits";
+    EXPECT_EQ(w.repairAll(), 2);
+    EXPECT_EQ(w.endangered(), 0);
+    EXPECT_EQ(w.progress().spans, 0);
+    EXPECT_TRUE(w.progress().complete);
+    EXPECT_TRUE(w.fsck().empty());
+    EXPECT_EQ(w.problems(), "");
+}
+
+TEST(Crowding, ANewProcessKnowsAtOnceOfDisksThatHaveMovedToAnotherServer) {
+    WorldWithRacks w;
+    w.addManySpans();
+    w.file(w.ids, "a", {4'096});
+    w.moved = {2};
+    w.put(2, 1);
+    w.restart();
+    EXPECT_EQ(w.endangered(), 1);
+    EXPECT_EQ(w.repairAll(), 1);
+}
+
+TEST(Crowding, ANewProcessFindsServersThatHaveChangedTheirDomainByPatrolOrFsck) {
+    for (const bool by_fsck : {false, true}) {
+        WorldWithRacks w;
+        w.addManySpans();
+        w.file(w.ids, "a", {4'096});
+        w.put(2, 1);
+        w.restart();
+        w.lead();
+        EXPECT_EQ(w.progress().spans, 0) << "the patrol is slow";
+        EXPECT_TRUE(w.progress().complete) << "and nothing waits for it";
+        if (by_fsck) EXPECT_EQ(w.fsck().size(), 1);
+        else
+            for (int second = 0; second < 3; second++) w.lead();
+        EXPECT_EQ(w.endangered(), 1);
+        EXPECT_EQ(w.repairAll(), 1);
+    }
+}
+
+TEST(Crowding, ASpanThatWasPlacedByAnOlderMapIsRepaired) {
+    WorldWithRacks w;
+    w.put(2, 1);
+    w.lead();
+    w.file(w.ids, "late", {4'096});
+    EXPECT_EQ(w.endangered(), 1);
+    EXPECT_FALSE(w.progress().complete);
+    EXPECT_EQ(w.repairAll(), 1);
+}
+
+TEST(Crowding, ADiskThatReturnsFromTheDeadIsLookedAt) {
+    WorldWithRacks w;
+    w.file(w.ids, "a", {4'096});
+    w.set(2, kDead);
+    w.put(2, 1);
+    w.lead();
+    w.set(2, kUp);
+    EXPECT_EQ(w.endangered(), 1);
+    EXPECT_EQ(w.repairAll(), 1);
+}
+
+TEST(Crowding, WithTooFewDomainsBlocksAreSpreadEvenlyAndStayEndangered) {
+    WorldWithRacks w;
+    const auto spans = std::vector{w.span(w.ids, w.ids.content(), 0, 16'384, kWide)}; // on 1 to 6
+    const ContentId content = spans[0].span.blocks[0].id.content;
+    ASSERT_TRUE(w.write(w.commit(w.ids, "wide", World::contentOf(content, spans))));
+    for (u32 disk : {2, 3, 4}) w.put(disk, 1);
+    for (u32 disk : {105, 106}) w.set(disk, kUp);
+    EXPECT_EQ(w.repairAll(), 2) << "from 4, 1 and 1 to 2 in each domain";
+    EXPECT_EQ(w.progress({{105}, {106}}).referred, (std::vector<u8>{1, 1}));
+    EXPECT_EQ(w.progress().blocked, 1);
+    EXPECT_EQ(w.endangered(), 1);
+    EXPECT_TRUE(w.fsck().empty());
+    w.set(1, kDraining);
+    EXPECT_EQ(w.repairAll(), 1) << "a block may stay in its domain";
+    for (u32 disk : {7, 8, 9}) w.set(disk, kUp);
+    EXPECT_EQ(w.repairAll(), 3);
+    EXPECT_EQ(w.endangered(), 0);
+}
+
+TEST(Crowding, OnlyDisksThatJoinOthersAreSurveyed) {
+    WorldWithRacks w;
+    const auto joinedBy = [&](const std::map<u32, u32>& domains) {
+        const u64 before = w.disks->changes();
+        w.domains = domains;
+        w.install();
+        return w.disks->joinedSince(before);
+    };
+    using Found = std::vector<BlockServiceId>;
+    EXPECT_EQ(w.disks->joinedSince(0), Found{}) << "a new disk is empty";
+    EXPECT_EQ(joinedBy({{1, 50}, {101, 50}}), Found{}) << "the domain has only another name";
+    EXPECT_EQ(joinedBy({{1, 2}, {101, 2}}), Found{{2}}) << "the smaller part is enough";
+    EXPECT_EQ(joinedBy({{1, 50}, {101, 51}}), Found{}) << "each is alone now";
 }
 
 TEST(Rebalancing, AnEmptierDiskTakesBlocksOfFullerOnes) {
