@@ -63,15 +63,80 @@ Task<Result<>> purgeBelow(Metadata& metadata, std::vector<InodeId> dirs, u64& co
     co_return Ok{};
 }
 
+// Adds the removed directories that had this name.
+Task<Result<>> addRemovedDirectories(Metadata& metadata, InodeId dir, std::string name, std::vector<shard::PastEntry>& found) {
+    const shard::Versions request{dir, name};
+    const auto past = co_await metadata.leases().query(groupOf(dir.shard()), request);
+    if (past.code() == Code::NotFound) co_return Ok{}; // it was purged meanwhile
+    CO_TRY_OK(past);
+    for (const shard::PastEntry& entry : past->entries)
+        if (entry.inode.isDirectory()) found.push_back(entry);
+    co_return Ok{};
+}
+
+// The removed directories that had the path of these names, the last one first.
+Task<Result<std::vector<shard::PastEntry>>> removedDirectoriesAt(Metadata& metadata, std::vector<std::string> names) {
+    std::vector<shard::PastEntry> removed;
+    InodeId living = metadata.root(); // none: the path so far names no directory now
+    std::string path = "/";
+    for (const std::string& name : names) {
+        path = joinPath(path, name);
+        std::vector<shard::PastEntry> below;
+        if (name == "..") removed.clear();
+        for (const shard::PastEntry& dir : removed) CO_TRY_OK(co_await addRemovedDirectories(metadata, dir.inode, name, below));
+        removed = std::move(below);
+        if (living.none()) continue;
+        Result<Place> place = Code::NotFound;
+        const auto plain = co_await metadata.lookup(living, name);
+        if (plain && plain->inode.isDirectory()) place = Place{living, name, plain->attributes, path};
+        else place = co_await resolve(metadata, path, Follow::kLast);
+        living = place && place->isDirectory() ? place->attributes->inode : InodeId{};
+        if (place && !place->name.empty()) CO_TRY_OK(co_await addRemovedDirectories(metadata, place->dir, place->name, removed));
+    }
+    std::ranges::sort(removed, std::greater(), &shard::PastEntry::until);
+    co_return removed;
+}
+
+Task<Result<History>> ownHistory(FileSystem& fs, std::string path) {
+    History own;
+    CO_TRY(own.versions, co_await fs.versions(path));
+    CO_TRY(own.place, co_await resolve(fs.metadata(), path, Follow::kNotLast));
+    co_return own;
+}
+
 } // namespace
 
+Task<Result<std::vector<History>>> historiesOf(FileSystem& fs, std::string path, Histories wanted) {
+    const Result<History> own = co_await ownHistory(fs, path);
+    if (!own && own.code() != Code::NotFound && own.code() != Code::NotDirectory) co_return own.error();
+    std::vector<History> found;
+    if (own && !own->versions.empty()) found.push_back(*own);
+    const auto enough = [&] { return wanted == Histories::kFirst && !found.empty(); };
+    CO_TRY(std::vector<std::string> names, splitPath(path));
+    if (!enough() && names.size() > 1 && names.back() != "..") {
+        const std::string name = names.back();
+        names.pop_back();
+        CO_TRY_AT(path, const auto removed, co_await removedDirectoriesAt(fs.metadata(), std::move(names)));
+        for (auto dir = removed.begin(); dir != removed.end() && !enough(); ++dir) {
+            auto versions = co_await fs.metadata().versions(dir->inode, name);
+            if (!versions && versions.code() != Code::NotFound) co_return withPath(versions.error(), path);
+            if (versions && !versions->empty()) found.push_back({{dir->inode, name, {}, path}, std::move(*versions), true});
+        }
+    }
+    if (found.empty() && !own) co_return own.error();
+    if (found.empty()) found.push_back(*own);
+    co_return found;
+}
+
 Task<Result<PastDirectory>> lastDirectoryAt(FileSystem& fs, std::string path) {
-    CO_TRY(const Place place, co_await resolve(fs.metadata(), path, Follow::kNotLast));
-    if (place.isDirectory()) co_return PastDirectory{place.attributes->inode, place.path};
-    CO_TRY(const auto all, co_await fs.versions(path));
-    const auto last = std::ranges::find_if(all, &Version::directory);
-    if (last == all.end()) co_return Error(all.empty() && !place.exists() ? Code::NotFound : Code::NotDirectory, place.path);
-    co_return PastDirectory{last->inode, place.path};
+    const auto place = co_await resolve(fs.metadata(), path, Follow::kNotLast);
+    if (place && place->isDirectory()) co_return PastDirectory{place->attributes->inode, place->path};
+    CO_TRY(const auto histories, co_await historiesOf(fs, path, Histories::kAll));
+    for (const History& history : histories)
+        if (const auto last = std::ranges::find_if(history.versions, &Version::directory); last != history.versions.end())
+            co_return PastDirectory{last->inode, history.place.path};
+    const History& first = histories.front();
+    co_return Error(first.versions.empty() && !first.place.exists() ? Code::NotFound : Code::NotDirectory, first.place.path);
 }
 
 Task<Result<>> listRemoved(FileSystem& fs, PastDirectory dir, std::function<void(const RemovedEntry&)> each) {
@@ -87,26 +152,26 @@ Task<Result<>> listRemoved(FileSystem& fs, PastDirectory dir, std::function<void
 
 Task<Result<Purged>> purgeVersions(FileSystem& fs, std::string path, bool recursive) {
     Metadata& metadata = fs.metadata();
-    CO_TRY(const Place place, co_await resolve(metadata, path, Follow::kNotLast));
+    const auto place = co_await resolve(metadata, path, Follow::kNotLast);
+    Purged purged{0, place && place->isDirectory()};
     std::vector<InodeId> dirs;
-    if (recursive && place.isDirectory()) dirs.push_back(place.attributes->inode);
+    if (recursive && purged.directory) dirs.push_back(place->attributes->inode);
+    std::vector<History> histories;
+    if (dirs.empty() || !place->name.empty()) { CO_TRY(histories, co_await historiesOf(fs, path, Histories::kAll)); }
     // Nothing in a removed directory could be reached once the directory is purged.
-    if (!place.name.empty()) {
-        CO_TRY(const auto versions, co_await metadata.versions(place.dir, place.name));
-        for (const Version& version : versions)
+    for (const History& history : histories)
+        for (const Version& version : history.versions)
             if (version.directory) dirs.push_back(version.inode);
-    }
-    Purged purged{0, place.isDirectory()};
     CO_TRY_OK(co_await purgeBelow(metadata, std::move(dirs), purged.count));
-    if (recursive && place.name.empty()) co_return purged;
-    if (place.name.empty()) co_return Error(Code::Invalid, "the root directory has no past versions");
-    CO_TRY_AT(place.path, const auto own, co_await metadata.versions(place.dir, place.name));
-    for (const Version& version : own) {
-        Result<> done = Ok{};
-        if (version.kind == Version::Kind::kEntry) done = co_await metadata.purgeEntry(place.dir, place.name, version.until);
-        else done = co_await metadata.purgeContent(version.inode, version.until);
-        if (done.code() != Code::NotFound) CO_TRY_OK_AT(place.path, done);
-        purged.count++;
+    for (const History& history : histories) {
+        const Place& in = history.place;
+        for (const Version& version : history.versions) {
+            Result<> done = Ok{};
+            if (version.kind == Version::Kind::kEntry) done = co_await metadata.purgeEntry(in.dir, in.name, version.until);
+            else done = co_await metadata.purgeContent(version.inode, version.until);
+            if (done.code() != Code::NotFound) CO_TRY_OK_AT(in.path, done);
+            purged.count++;
+        }
     }
     co_return purged;
 }

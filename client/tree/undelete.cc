@@ -2,7 +2,9 @@
 #include "client/tree/undelete.h"
 
 #include <fmt/format.h>
+#include <sys/stat.h>
 #include <algorithm>
+#include "client/tree/past.h"
 #include "client/tree/past_walk.h"
 #include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/privileges.h"
@@ -97,6 +99,19 @@ Task<Result<>> copyVersion(FileSystem& fs, Version version, Place to) {
     co_return Ok{};
 }
 
+// As copyVersion(), for a symlink or a special file.
+Task<Result<>> copyNode(Metadata& metadata, InodeId inode, Place to) {
+    CO_TRY(const Attributes was, co_await metadata.getAttr(inode));
+    const Owner owner{was.uid, was.gid};
+    if (!S_ISLNK(was.mode)) {
+        CO_TRY_OK(co_await metadata.makeNode(to.dir, to.name, was.mode, was.device, owner));
+        co_return Ok{};
+    }
+    CO_TRY(const std::string target, co_await metadata.readLink(inode));
+    CO_TRY_OK(co_await metadata.symlink(to.dir, to.name, target, owner));
+    co_return Ok{};
+}
+
 // A shard restores a file only under a free name in its old directory. From there, a rename takes it anywhere.
 Task<Result<>> restoreAndMove(Metadata& metadata, Place from, Version version, Place to) {
     const std::string between = ".undelete-" + std::to_string(version.until.value);
@@ -108,8 +123,10 @@ Task<Result<>> restoreAndMove(Metadata& metadata, Place from, Version version, P
     co_return Ok{};
 }
 
-Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place to) {
+Task<Result<>> restoreVersion(FileSystem& fs, ChosenVersion chosen, Place to) {
     Metadata& metadata = fs.metadata();
+    const Place& from = chosen.place;
+    const Version& version = chosen.version;
     const bool same_file = to.exists() && to.attributes->inode == version.inode;
     if (!isEntry(version)) {
         if (!same_file) co_return co_await copyVersion(fs, version, to);
@@ -117,7 +134,9 @@ Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place
         co_return Ok{};
     }
     if (same_file) co_return Ok{};
-    if (version.until == kStillThere) co_return co_await copyVersion(fs, version, to);
+    if (version.until == kStillThere || (chosen.dir_is_removed && version.inode.isFile()))
+        co_return co_await copyVersion(fs, version, to);
+    if (chosen.dir_is_removed && !version.directory) co_return co_await copyNode(metadata, version.inode, to);
     if (to.dir != from.dir) {
         CO_TRY(const Policy here, co_await metadata.policyOf(from.dir));
         CO_TRY(const Policy there, co_await metadata.policyOf(to.dir));
@@ -131,9 +150,7 @@ Task<Result<>> restoreVersion(FileSystem& fs, Place from, Version version, Place
     co_return Ok{};
 }
 
-} // namespace
-
-Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> versions, Place place, UndeleteRequest wanted) {
+Task<Result<Version>> chooseAmong(Metadata& metadata, std::vector<Version> versions, Place place, UndeleteRequest wanted) {
     if (versions.empty()) co_return pathError(Code::NotFound, place.path + " has no past versions");
     if (wanted.number > versions.size())
         co_return pathError(Code::NotFound,
@@ -147,16 +164,37 @@ Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> ver
     co_return place.exists() || removed == versions.end() ? versions.front() : *removed;
 }
 
+} // namespace
+
+// Numbers count within the first history, which is the one that `skua versions` lists.
+Task<Result<ChosenVersion>> chooseVersion(FileSystem& fs, UndeleteRequest wanted) {
+    const Histories which = wanted.at && wanted.number == 0 ? Histories::kAll : Histories::kFirst;
+    CO_TRY(const auto histories, co_await historiesOf(fs, wanted.path, which));
+    Result<Version> version = Code::NotFound;
+    for (const History& history : histories) {
+        version = co_await chooseAmong(fs.metadata(), history.versions, history.place, wanted);
+        if (version) co_return ChosenVersion{*version, history.place, history.dir_is_removed};
+        if (version.code() != Code::NotFound) break;
+    }
+    co_return version.error();
+}
+
+Task<Result<Place>> targetOf(Metadata& metadata, UndeleteRequest wanted) {
+    const std::string& path = wanted.to.empty() ? wanted.path : wanted.to;
+    const auto place = co_await resolve(metadata, path, Follow::kNotLast);
+    if (place.code() != Code::NotFound || !wanted.to.empty()) co_return place;
+    co_return pathError(
+        Code::NotFound,
+        path + " was in a removed directory; restore or make that directory first, or name another path with --to");
+}
+
 Task<Result<std::string>> undelete(FileSystem& fs, UndeleteRequest wanted) {
-    Metadata& metadata = fs.metadata();
-    CO_TRY(const auto versions, co_await fs.versions(wanted.path));
-    CO_TRY(const Place from, co_await resolve(metadata, wanted.path, Follow::kNotLast));
-    CO_TRY(const Version version, co_await chooseVersion(metadata, versions, from, wanted));
-    Place to = from;
-    if (!wanted.to.empty()) { CO_TRY(to, co_await resolve(metadata, wanted.to, Follow::kNotLast)); }
-    const bool may_replace = wanted.to.empty() && (wanted.number > 0 || wanted.at) && !version.directory && !to.isDirectory();
+    CO_TRY(const ChosenVersion chosen, co_await chooseVersion(fs, wanted));
+    CO_TRY(const Place to, co_await targetOf(fs.metadata(), wanted));
+    const bool may_replace =
+        wanted.to.empty() && (wanted.number > 0 || wanted.at) && !chosen.version.directory && !to.isDirectory();
     if (to.exists() && !may_replace) co_return withPath(Error::exists(to.attributes->inode), to.path);
-    CO_TRY_OK_AT(to.path, co_await restoreVersion(fs, from, version, to));
+    CO_TRY_OK_AT(to.path, co_await restoreVersion(fs, chosen, to));
     co_return to.path;
 }
 

@@ -13,6 +13,7 @@ struct UndeleteRequest {
 };
 // One version; of a directory, only the empty directory. Without `number` and `at`, it takes the name that was removed last.
 // With one of them and without `to`, it replaces the file that has the name now. Gives the path of the result.
+// The version may be in a removed directory (past.h:historiesOf). A file there is copied, and stays a past version.
 Task<Result<std::string>> undelete(FileSystem& fs, UndeleteRequest wanted);
 
 struct Undeleted {
@@ -26,7 +27,14 @@ struct Undeleted {
 // Conflict: the directory exists, and its last removal looks like the normal work of a program. `result` then has that moment.
 Task<Result<>> undeleteTree(FileSystem& fs, UndeleteRequest wanted, Undeleted& result);
 
-// For undeleteTree(). The version that the request means; `place` is that of its path. NotFound says why there is none.
-Task<Result<Version>> chooseVersion(Metadata& metadata, std::vector<Version> versions, Place place, UndeleteRequest wanted);
+// For undeleteTree(). The version that the request means. NotFound says why there is none.
+struct ChosenVersion {
+    Version version;
+    Place place; // where it was
+    bool dir_is_removed = false;
+};
+Task<Result<ChosenVersion>> chooseVersion(FileSystem& fs, UndeleteRequest wanted);
+// Where that version shall go.
+Task<Result<Place>> targetOf(Metadata& metadata, UndeleteRequest wanted);
 
 } // namespace skua::client

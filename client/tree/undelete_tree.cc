@@ -36,27 +36,27 @@ public:
         : fs_(fs), metadata_(fs.client().metadata), wanted_(std::move(wanted)), result_(result) {}
 
     Task<Result<>> run() {
-        CO_TRY(const Place from, co_await resolve(metadata_, wanted_.path, Follow::kNotLast));
-        Place to = from;
-        if (!wanted_.to.empty()) { CO_TRY(to, co_await resolve(metadata_, wanted_.to, Follow::kNotLast)); }
-        std::vector<Version> versions;
-        if (!from.name.empty()) { CO_TRY(versions, co_await fs_.versions(wanted_.path)); }
-        const Result<Version> version = co_await chooseVersion(metadata_, versions, from, wanted_);
-        if (to.isDirectory()) {
-            CO_TRY_OK(co_await planInPlace(to, version));
-            co_return co_await restoreBelow(to.attributes->inode, to.path);
+        const Result<Place> to = co_await targetOf(metadata_, wanted_);
+        Result<ChosenVersion> chosen = Code::NotFound;
+        if (!to || !to->name.empty()) chosen = co_await chooseVersion(fs_, wanted_); // the root has no versions
+        if (to && to->isDirectory() && (chosen || chosen.code() == Code::NotFound)) {
+            CO_TRY_OK(co_await planInPlace(*to, chosen));
+            co_return co_await restoreBelow(to->attributes->inode, to->path);
         }
-        CO_TRY_OK(version);
-        if (version->directory && !to.exists()) {
-            CO_TRY_OK(co_await planRemoved(from, *version));
-            CO_TRY_OK(co_await storePlan(version->inode));
+        CO_TRY_OK(chosen);
+        CO_TRY_OK(to);
+        const Version& version = chosen->version;
+        if (version.directory && !to->exists()) {
+            CO_TRY_OK(co_await planRemoved(chosen->place, version));
+            CO_TRY_OK(co_await storePlan(version.inode));
         } else if (wanted_.number > 0 && wanted_.at) {
-            co_return pathError(Code::Invalid, from.path + ": a number and a time each choose a version of a file; use only one");
+            co_return pathError(Code::Invalid,
+                                chosen->place.path + ": a number and a time each choose a version of a file; use only one");
         }
         CO_TRY(const std::string path, co_await undelete(fs_, wanted_));
         result_.restored++;
-        if (!version->directory) co_return Ok{};
-        co_return co_await restoreBelow(version->inode, path);
+        if (!version.directory) co_return Ok{};
+        co_return co_await restoreBelow(version.inode, path);
     }
 
 private:
@@ -80,7 +80,7 @@ private:
     }
 
     // The directory exists: it was emptied, or an earlier call has restored it.
-    Task<Result<>> planInPlace(Place place, Result<Version> version) {
+    Task<Result<>> planInPlace(Place place, Result<ChosenVersion> chosen) {
         const InodeId dir = place.attributes->inode;
         const std::string name = kUndeleteXattr;
         const auto stored = co_await metadata_.getXattr(dir, name);
@@ -90,7 +90,7 @@ private:
         const Error exists = withPath(Error::exists(dir), place.path);
         if (!interrupted && (!wanted_.to.empty() || wanted_.number > 0)) co_return exists;
         // The name was removed and made again, and the directory that had it before is meant.
-        const bool remade = !earlier && version && version->directory;
+        const bool remade = !earlier && chosen && chosen->version.directory;
         if (wanted_.at) {
             if (remade) co_return exists;
             planGiven();
@@ -103,7 +103,7 @@ private:
             plan_ = *earlier;
             co_return Ok{};
         }
-        if (remade && (!removal || removal->ended < version->until)) co_return exists;
+        if (remade && (!removal || removal->ended < chosen->version.until)) co_return exists;
         if (!removal) co_return pathError(Code::NotFound, place.path + " exists, and no removed name below it is kept");
         plan_.removal = *removal;
         result_.moment = Wall{removal->began.wall};

@@ -146,6 +146,31 @@ def an_emptied_directory_is_filled_again_but_one_in_use_is_left_alone():
 
 
 @promise
+def versions_are_found_in_a_directory_that_was_removed_and_made_again():
+    data = os.urandom(100_000)
+    skua("mkdir", "-p", "/again/a/sub")
+    skua("put", "/again/a/f", input=data)
+    skua("put", "/again/a/sub/g", input=b"g")
+    skua("ln", "-s", "f", "/again/a/link")
+    skua("rm", "-r", "/again")
+    then = newest_end("/again/a/f")
+    assert "--to" in refused(1, "undelete", "/again/a/f")
+    skua("undelete", "--to", "/again-copy", "/again/a/f")
+    for _ in range(2):      # the last removed directory never had these names
+        skua("mkdir", "-p", "/again/a")
+        skua("rm", "-r", "/again")
+    skua("mkdir", "-p", "/again/a")
+    for name in ("f", "link", "sub"):
+        skua("undelete", "-r", f"/again/a/{name}")
+    assert [skua("cat", path) for path in ("/again-copy", "/again/a/link", "/again/a/sub/g")] == [data, data, b"g"]
+    skua("put", "/again/a/f", input=b"new")
+    skua("undelete", "--at", then, "/again/a/f")
+    assert skua("cat", "/again/a/f") == data
+    assert json.loads(skua("purge", "--json", "/again/a/link")) == {"purged": 1}
+    assert "no past versions" in refused(1, "undelete", "/again/a/never")
+
+
+@promise
 def an_undelete_that_stopped_continues_with_its_moment():
     shell("mkdir -p stopped/t/d; cd stopped; echo > t/d/f; echo > t/g; echo > t/d/old; unlink t/d/old; rm -r t", mount())
     skua("undelete", "/stopped/t")

@@ -43,7 +43,10 @@ Task<Result<>> removedBelow(Client& client, std::string path, bool as_json) {
 
 Task<Result<>> versions(Client& client, std::string path, bool as_json) {
     FileSystem fs(client);
-    CO_TRY(auto all, co_await fs.versions(path));
+    CO_TRY(const auto histories, co_await client::historiesOf(fs, path, client::Histories::kFirst));
+    const std::vector<client::Version>& all = histories.front().versions;
+    if (histories.front().dir_is_removed && !as_json)
+        fail("these versions are in a removed directory that had the path " + client::parentOf(path));
     nlohmann::json json = nlohmann::json::array();
     u64 number = 0;
     if (all.empty() && !as_json) {
