@@ -29,6 +29,7 @@ struct RowJob {
     u64 late = 0;       // asked, and not waited for any more
     bool away = false;  // a service could not be reached
     bool wrong = false; // bytes were not what was written
+    Error outdated;     // a server must be upgraded before this client can use it
     Error denied;       // the client's key was refused
     bool over = false;  // the row is read: late answers are let go
     const u64 ticket;
@@ -109,6 +110,7 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
             job->denied = answer.error();
         } else {
             job->away = true;
+            if (code == Code::NotSupported) job->outdated = answer.error();
         }
     }
     job->changed.pulse();
@@ -200,6 +202,7 @@ bool hopeful(RowJob& job) {
 
 Error whyNot(const RowJob& job) {
     if (job.denied.code != Code::Ok && !job.away) return job.denied;
+    if (job.outdated.code != Code::Ok) return {Code::Unavailable, job.outdated.detail};
     if (job.away && (job.wrong || job.missing != 0))
         return {Code::Unavailable, "blocks are damaged or gone on disks that respond"};
     if (job.away) return {Code::Unavailable, "requests for the blocks have failed"};

@@ -94,6 +94,15 @@ TEST(Reader, WaitsForServicesThatComeBack) {
     EXPECT_TRUE(*back == data);
 }
 
+TEST(Reader, SaysThatServersCannotEncrypt) {
+    World w;
+    ASSERT_TRUE(w.put("/f", World::bytes(1 << 20)));
+    for (auto& [id, disk] : w.transport.disks) disk.fault.outdated = true;
+    const auto back = w.get("/f");
+    ASSERT_FALSE(back);
+    EXPECT_TRUE(back.error().detail.contains("cannot encrypt")) << back.error().message();
+}
+
 TEST(Reader, TooFewServicesAreNamedAndWaitedForOnce) {
     for (const bool silent : {false, true}) {
         World w;

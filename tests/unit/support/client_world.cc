@@ -20,6 +20,7 @@ Task<Result<net::Message>> FakeTransport::callAs(net::LimitsPtr limits, net::Add
     Sleep way(clock_, std::min(disk.fault.delay_ns, limit_ns));
     if (disk.fault.refuse) co_return Error(Code::Unavailable, "connection refused");
     co_await way;
+    if (disk.fault.outdated) co_return Error(Code::NotSupported, to.text + ": this server cannot encrypt");
     if (together > 0) {
         const u32 turns = disk.fault.turns;
         if (++here_ < together) co_await others(turns);

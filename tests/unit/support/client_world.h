@@ -51,6 +51,7 @@ private:
 
 struct Fault {
     bool refuse = false;      // no connection
+    bool outdated = false;    // its release cannot encrypt
     bool silent = false;      // never an answer
     bool wrong_bytes = false; // in what is read
     bool full = false;        // takes no blocks
