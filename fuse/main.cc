@@ -22,6 +22,7 @@
 #include <fstream>
 #include <thread>
 #include "client/budgets.h"
+#include "client/mounts/key_end.h"
 #include "client/mounts/mount_table.h"
 #include "client/mounts/remount.h"
 #include "client/process.h"
@@ -365,6 +366,7 @@ int serveMount(Settings& settings) {
               (*session)->zeroCopyQueues(), kRelease);
     tell(settings, std::string("ok transport=") + (*session)->transport());
     mount.startBackground();
+    const client::KeyWarnings key_warnings(**process);
     (*process)->client().services.setWaiting([&waiting](const std::string& missing) { waiting.disks(missing); });
     (*process)->client().metadata.caller().setWaiting([&waiting](GroupId group, bool waits) { waiting.group(group, waits); });
     mount.interrupts.serversMissing = [&waiting] { return waiting.any(); };

@@ -100,6 +100,28 @@ void adopt(store::Transaction& rows, const net::KeyList& list) {
     suspendAll(rows);
 }
 
+bool asksForOwnKey(std::string_view body) {
+    GetKeys get;
+    return net::isOneOf<GetKeys>(body) && wire::decode(body.substr(1), get) && get.since.epoch == 0 &&
+           get.since.number >= net::kLeastNamed;
+}
+
+net::KeyList OwnKeys::of(const store::Reader& rows, u64 epoch, u64 version, const net::Limits* limits) {
+    if (const net::KeyVersion now = versionOf(rows, epoch); now != indexed_) {
+        const net::KeyList changed = listSince(rows, epoch, indexed_);
+        if (changed.whole) names_.clear();
+        for (const net::KeyRow& key : changed.keys)
+            if (!key.limits.any()) names_[key.version] = names_[key.previous] = key.name();
+        indexed_ = rows.failed() ? net::KeyVersion{} : now;
+    }
+    net::KeyList list{{}, {}, false, {}};
+    const auto name = names_.find(version);
+    if (!limits && name == names_.end()) return list;
+    const auto key = NamedKeys::get(rows, {limits ? limits->key : name->second});
+    if (key && (key->version == version || key->previous == version) && (limits || !key->limits.any())) list.keys.push_back(*key);
+    return list;
+}
+
 void Watch::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader) {
     if (now.age < nextLook_) return;
     nextLook_ = {now.age.value + kSecond};

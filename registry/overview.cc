@@ -73,6 +73,13 @@ void addSlowParts(const std::map<std::string, Paces>& servers, std::vector<net::
                                    flag(server, d.disk)});
 }
 
+void addKeyEnds(const std::map<std::string, u64>& key_seconds, std::vector<net::Sample>& samples) {
+    const char* const name = "skua_cluster_key_expiry_seconds";
+    const char* const help = "Time until the named key expires; infinite and without a key if none will";
+    for (const auto& [key, seconds] : key_seconds) samples.push_back({name, help, {{"key", key}}, static_cast<double>(seconds)});
+    if (key_seconds.empty()) samples.push_back({name, help, {}, std::numeric_limits<double>::infinity()});
+}
+
 class Judge {
 public:
     explicit Judge(const Seen& seen) : seen_(seen), map_(seen.map) {
@@ -343,7 +350,9 @@ std::string clusterMetrics(const Seen* seen) {
         seen && seen->repair.known && seen->repair.complete);
     if (!seen) return net::promText(samples);
     const RepairWork& r = seen->repair;
-    add("skua_cluster_repair_spans", "Spans that miss blocks or use a draining disk, and can be repaired now", r.spans);
+    add("skua_cluster_repair_spans",
+        "Spans that miss blocks, use a draining disk or have several blocks in one failure domain, and can be repaired now",
+        r.spans);
     add("skua_cluster_blocked_spans", "Spans whose repair waits for a disk in another failure domain", r.blocked);
     add("skua_cluster_unreadable_spans", "Spans that have lost more blocks than parity can replace", r.unreadable);
     add("skua_cluster_repair_bytes_per_second", "How fast repair has written blocks recently", r.bytes_per_s);
@@ -352,6 +361,7 @@ std::string clusterMetrics(const Seen* seen) {
     add("skua_cluster_dead_disks", "Dead disks on which files still have blocks",
         static_cast<u64>(std::ranges::count_if(seen->map.disks, needed)));
     addSlowParts(seen->paces, samples);
+    addKeyEnds(seen->key_seconds, samples);
     if (const auto& last = seen->last_backup)
         samples.push_back({"skua_cluster_backup_age_seconds",
                            "Age of the last backup of the metadata; infinite if there is none",

@@ -33,6 +33,7 @@ struct Seen {
     std::map<std::string, Paces> paces;                        // by block server; only of those that answered
     RepairWork repair;
     std::optional<backup::GetLastBackup::Reply> last_backup; // none: the registry cannot tell
+    std::map<std::string, u64> key_seconds;                  // how long each named key that has an end still works
 };
 
 // Disks that are dead or draining. If no span refers to one, nobody misses it.

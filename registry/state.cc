@@ -91,7 +91,7 @@ raft::StateMachine::Class Registry::classify(std::string_view body) const {
 
 // A mount neither registers nor has heartbeats.
 bool Registry::clientsMayAsk(std::string_view body) const {
-    return net::isOneOf<GetMap, GetChanges, GetShards, Check, GetLevels, GetOwnKey>(body);
+    return net::isOneOf<GetMap, GetChanges, GetShards, Check, GetLevels, GetOwnKey>(body) || keys::asksForOwnKey(body);
 }
 
 bool Registry::routine(std::string_view body) const { return net::isOneOf<GetMap, GetChanges, GetShards>(body); }
@@ -152,8 +152,11 @@ std::optional<raft::Answer> Registry::query(const store::Reader& r, raft::Time n
         const Result<> allowed = c.limits ? c.limits->needAllVolumes() : Ok{};
         return allowed ? raft::Answer{{}, wire::encode(Check::Reply{problems(r)})} : raft::Answer{allowed.error(), {}};
     }
-    if (const auto* get = std::get_if<GetKeys>(&request))
-        return raft::Answer{{}, wire::encode(keys::listSince(r, metaOf(r).version.epoch, get->since))};
+    if (const auto* get = std::get_if<GetKeys>(&request)) {
+        const u64 epoch = metaOf(r).version.epoch;
+        if (c.server) return raft::Answer{{}, wire::encode(keys::listSince(r, epoch, get->since))};
+        return raft::Answer{{}, wire::encode(ownKeys_.of(r, epoch, get->since.number, c.limits.get()))};
+    }
     if (std::holds_alternative<GetOwnKey>(request))
         return raft::Answer{
             {}, wire::encode(GetOwnKey::Reply{c.limits ? std::optional(*c.limits) : std::nullopt, keys::settingsOf(r)})};

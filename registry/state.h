@@ -117,6 +117,7 @@ private:
     Summaries summaries_;
     Growth growth_;
     keys::Watch keys_;
+    keys::OwnKeys ownKeys_;
     std::set<ServerId> clocksOff_;     // named as such
     bool unknownGroups_ = false;       // servers have them, of another registry
     BlockServiceId unknownDisk_;       // the highest number that a disk has come with

@@ -19,6 +19,7 @@ constexpr std::chrono::seconds kFresh{1};
 struct Asked {
     net::Pool& pool;
     net::GroupCaller& caller;
+    Wall now;
     Seen seen;
 };
 
@@ -79,6 +80,13 @@ Task<> askShard(Asked& all, ShardId shard) {
     co_return Ok{};
 }
 
+std::map<std::string, u64> secondsLeft(const net::KeyList& list, Wall now) {
+    std::map<std::string, u64> left;
+    for (const net::KeyRow& key : list.keys)
+        if (!key.ended() && key.expires != Wall{}) left[key.name()] = (std::max(key.expires, now).value - now.value) / kSecond;
+    return left;
+}
+
 Task<Result<>> askAll(Asked& all, raft::Directory& directory) {
     const GetMap request;
     CO_TRY(GetMap::Reply reply, co_await all.caller.query(kRegistryGroup, request));
@@ -94,6 +102,9 @@ Task<Result<>> askAll(Asked& all, raft::Directory& directory) {
     const backup::GetLastBackup ask_backup;
     const auto last_backup = co_await all.caller.query(kRegistryGroup, ask_backup);
     if (last_backup) all.seen.last_backup = *last_backup;
+    const GetKeys ask_keys;
+    const auto keys = co_await all.caller.query(kRegistryGroup, ask_keys);
+    if (keys) all.seen.key_seconds = secondsLeft(*keys, all.now);
     TaskGroup servers;
     for (const ServerRow& server : all.seen.map.servers) {
         const auto hint = std::ranges::find(all.seen.servers, server.id, &ServerHint::id);
@@ -120,7 +131,7 @@ Result<Seen> Watch::ask() const {
     raft::Directory directory([&] { return registry; });
     directory.install(map_); // the registry may have moved
     net::GroupCaller caller(*ring, pool, directory, ClientId{}, Random(randomFromKernel()), {.total_ns = kLeaderLimit});
-    Asked all{pool, caller, {}};
+    Asked all{pool, caller, ring->wall(), {}};
     const Result<> done = runBlocking(*ring, askAll(all, directory));
     (void)runBlocking(*ring, pool.stop());
     if (!done) return done.error();

@@ -91,6 +91,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The metadata has not been backed up for more than a day; see the job that runs skua admin backup"
+      - alert: SkuaKeyExpires
+        expr: min by (key) (skua_cluster_key_expiry_seconds) < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The key {{ $labels.key }} expires in {{ $value | humanizeDuration }}; skua admin key extend keeps its clients working"
       - alert: SkuaSpaceLow
         expr: sum(skua_disk_free_bytes) / sum(skua_disk_capacity_bytes) < 0.1
         for: 15m

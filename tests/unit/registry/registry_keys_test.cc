@@ -39,6 +39,35 @@ protected:
     net::Gate gate{clock, keys};
 };
 
+TEST_F(NamedKeysTest, AClientGetsOnlyTheRowOfItsOwnKey) {
+    const auto rowsFor = [&](u32 version, const net::Limits* limits) {
+        const std::string body = net::encodeRequest(GetKeys{{0, version}});
+        EXPECT_TRUE(machine.clientsMayAsk(body));
+        raft::Command command{{}, {}, false, false, body};
+        if (limits) command.limits = std::make_shared<const net::Limits>(*limits);
+        net::KeyList list;
+        EXPECT_TRUE(wire::decode(machine.query(kv, now(), command, false)->body, list));
+        std::string names;
+        for (const net::KeyRow& key : list.keys) names += key.name();
+        return names;
+    };
+    const net::KeyRow lab = add("lab").value().key, office = add("office").value().key;
+    EXPECT_EQ(rowsFor(lab.version, &lab.limits), "lab");
+    EXPECT_EQ(rowsFor(office.version, &lab.limits), "");
+    EXPECT_EQ(rowsFor(office.version, nullptr), "");
+    AddKey unlimited;
+    unlimited.limits.key = "all";
+    unlimited.secret.version = ++last_version;
+    const u32 first = ask(unlimited).value().key.version;
+    EXPECT_EQ(rowsFor(first, nullptr), "all");
+    EXPECT_EQ(rowsFor(first, &lab.limits), "");
+    const u32 second = rotate("all", kDay);
+    EXPECT_EQ(rowsFor(first, nullptr) + rowsFor(second, nullptr), "allall");
+    rotate("all", 0);
+    EXPECT_EQ(rowsFor(first, nullptr) + rowsFor(second, nullptr), "");
+    EXPECT_FALSE(machine.clientsMayAsk(net::encodeRequest(GetKeys{{1, first}})));
+}
+
 TEST_F(NamedKeysTest, ANameThatIsUsedAgainDoesNotReviveItsOldKey) {
     const u32 first = add("lab-1").value().key.version;
     EXPECT_EQ(admitted("lab-1", first), Refusal::kNone);
