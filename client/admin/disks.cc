@@ -11,6 +11,8 @@ namespace {
 using registry::DiskState;
 
 constexpr u64 kListWithin = 10 * kSecond;
+constexpr u64 kBusyPause = 50 * kMillisecond;
+constexpr int kMostBusy = 200; // answers in a row
 
 Task<Result<bool>> anyUncommitted(Client& client, const std::vector<blocks::BlockInfo>& blocks) {
     std::map<ShardId, shard::CountUncommitted> questions;
@@ -26,28 +28,31 @@ Task<Result<bool>> anyUncommitted(Client& client, const std::vector<blocks::Bloc
     co_return false;
 }
 
-// A drain does not move the blocks of files that are still being written, because no shard lists them yet. A disk that does not
-// respond passes, because it serves no writer anyway; so do shards of earlier releases, which cannot tell.
-Task<Result<>> checkNoUncommittedBlocks(Client& client, BlockServiceId disk) {
+} // namespace
+
+Task<Result<Writers>> writersOf(Client& client, net::Transport& servers, BlockServiceId disk, u64 end) {
+    const client::Service* service = client.cluster.service(disk);
+    if (!service) co_return Writers::kUnknown;
+    const net::Address address = service->address;
     blocks::ListBlocks list;
     list.service = disk;
     list.limit = blocks::kMaxIdsPerMessage;
-    for (;;) {
-        const auto listed = co_await client.services.ask(disk, list, Buffer(), kListWithin);
-        if (!listed || listed->reply.blocks.empty()) co_return Ok{};
-        CO_TRY(const bool any, co_await anyUncommitted(client, listed->reply.blocks));
-        if (any) break;
-        if (listed->reply.end) co_return Ok{};
-        list.after = listed->reply.blocks.back().id;
+    int busy = 0;
+    for (u64 now = 0; (now = client.clock.now().value) < end;) {
+        const auto listed = co_await askServer(servers, address, list, std::min(kListWithin, end - now));
+        busy = listed.code() == Code::Busy ? busy + 1 : 0;
+        if (busy > 0 && busy < kMostBusy) {
+            co_await sleepFor(client.clock, kBusyPause);
+            continue;
+        }
+        if (!listed) break;
+        CO_TRY(const bool any, co_await anyUncommitted(client, listed->blocks));
+        if (any) co_return Writers::kSome;
+        if (listed->end || listed->blocks.empty()) co_return Writers::kNone;
+        list.after = listed->blocks.back().id;
     }
-    co_return Error(
-        Code::NotPermitted,
-        fmt::format("{} has blocks of a file that is still being written; try again in a minute, or when the writer has "
-                    "finished (if it was killed, in an hour)",
-                    client.services.describe(disk)));
+    co_return Writers::kUnknown;
 }
-
-} // namespace
 
 Task<Result<std::vector<NamedDisk>>> findDisks(Client& client, std::string text) {
     CO_TRY_OK(co_await client.cluster.refresh());
@@ -96,7 +101,7 @@ Task<Result<std::string>> checkDrain(Client& client, std::vector<NamedDisk> leav
     co_return left;
 }
 
-Task<Result<std::vector<NamedDisk>>> removableDisks(Client& client, std::string text) {
+Task<Result<std::vector<NamedDisk>>> removableDisks(Client& client, net::Transport& servers, std::string text) {
     CO_TRY(const auto disks, co_await findDisks(client, text));
     std::vector<BlockServiceId> ids;
     for (const NamedDisk& disk : disks) {
@@ -107,8 +112,16 @@ Task<Result<std::vector<NamedDisk>>> removableDisks(Client& client, std::string 
                 fmt::format("{} is in use: `skua admin drain {}` first, and wait until it is empty", disk.text, text));
     }
     // Writers come first: what they commit meanwhile shows up in the shards' answers below.
-    for (const NamedDisk& disk : disks)
-        if (disk.row.state == DiskState::kDraining) { CO_TRY_OK(co_await checkNoUncommittedBlocks(client, disk.row.id)); }
+    // A disk that does not respond passes, because it serves no writer anyway.
+    for (const NamedDisk& disk : disks) {
+        if (disk.row.state != DiskState::kDraining) continue;
+        CO_TRY(const Writers writers, co_await writersOf(client, servers, disk.row.id));
+        if (writers == Writers::kSome)
+            co_return Error(Code::NotPermitted,
+                            fmt::format("{} has blocks of a file that is still being written; try again in a minute, or when the "
+                                        "writer has finished (if it was killed, in an hour)",
+                                        client.services.describe(disk.row.id)));
+    }
     const RepairReport repairs = co_await askRepairs(client, std::move(ids));
     if (!repairs.known)
         co_return Error(Code::Unavailable,

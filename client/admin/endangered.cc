@@ -88,6 +88,16 @@ std::string Endangered::text() const {
     return text;
 }
 
+std::string Endangered::textForNow() const {
+    return fmt::format("{}{} {} cannot be read until disks are back; `skua find --endangered` lists the files\n",
+                       complete ? "" : "at least ", unreadable,
+                       unreadable == 1 ? "file or past version" : "files or past versions");
+}
+
+bool anyDiskIsSilent(client::Cluster& cluster) {
+    return lostDisks(cluster, Silent::kIsLost) != lostDisks(cluster, Silent::kWillReturn);
+}
+
 Task<Endangered> findEndangered(Client& client, u64 limit_ns, std::function<void(const EndangeredPart&)> each, Silent silent) {
     Asking all{client, limit_ns == 0 ? 0 : client.clock.now().value + limit_ns, each, silent, {}};
     const std::function<Task<>(ShardId)> ask = [&](ShardId shard) { return askShard(all, shard); };

@@ -74,6 +74,15 @@ std::string RepairReport::text() const {
     return text;
 }
 
+std::string RepairReport::textOfRoom(const std::vector<u32>& disks) const {
+    if (spans == 0 || under_way > 0 || disks.empty()) return {};
+    return fmt::format(
+        "repair and drains use only disks with {} of free space, and {} less; add a disk, or remove files and `skua purge -r` "
+        "their directory\n",
+        client::humanBytes(kRoomForRepair),
+        disks.size() == 1 ? fmt::format("disk {} has", disks.front()) : fmt::format("{} disks have", disks.size()));
+}
+
 nlohmann::json RepairReport::json() const {
     const u64 left = secondsLeft();
     return {{"spans", spans},

@@ -8,6 +8,8 @@
 
 namespace skua::admin {
 
+inline constexpr u64 kRoomForRepair = 2 * u64{kMaxBlock}; // a disk with less asks for none (blocks/work/repair.cc)
+
 struct RepairReport {
     u64 spans = 0, blocked = 0, unreadable = 0, under_way = 0; // as in shard::GetRepairs
     u64 spans_per_hour = 0, bytes_per_s = 0;
@@ -19,6 +21,8 @@ struct RepairReport {
     std::set<u32> referred{}; // of the disks that were asked about: a span has a block there
     u64 secondsLeft() const;  // 0: that cannot be said yet
     std::string text() const; // lines for `skua status`; empty: nothing is repaired
+    // A line, if repair stands still while these disks have less than kRoomForRepair; else empty.
+    std::string textOfRoom(const std::vector<u32>& disks) const;
     nlohmann::json json() const;
 };
 Task<RepairReport> askRepairs(Client& client, std::vector<BlockServiceId> disks);

@@ -2,12 +2,14 @@
 
 #include <fmt/format.h>
 #include <algorithm>
+#include "client/admin/disks.h"
 #include "client/admin/endangered.h"
 #include "client/admin/keys.h"
 #include "client/admin/repairs.h"
 #include "client/admin/shards.h"
 #include "client/admin/troubles.h"
 #include "client/admin/upgrade.h"
+#include "client/mounts/key_end.h"
 #include "core/data/backup.h"
 #include "core/data/geometry.h"
 
@@ -15,9 +17,11 @@ namespace skua::admin {
 
 namespace {
 
-constexpr u64 kSpaceLimit = 3 * kSecond; // for shards to say what they hold: longer, and that is what there is to tell
-constexpr u64 kJudgeLimit = kSecond;     // for counting files that miss blocks; then there are "at least" so many
-constexpr int kLooks = 12;               // for leaders, 100 ms apart
+constexpr u64 kSpaceLimit = 3 * kSecond;   // for shards to say what they hold: longer, and that is what there is to tell
+constexpr u64 kJudgeLimit = kSecond;       // for counting files that miss blocks; then there are "at least" so many
+constexpr u64 kWritersLimit = 2 * kSecond; // for the blocks of drained disks
+constexpr std::size_t kKeysNamed = 5;      // that expire soon
+constexpr int kLooks = 12;                 // for leaders, 100 ms apart
 
 const char* kindName(GroupId id) {
     switch (kindOf(id)) {
@@ -153,8 +157,28 @@ struct ShardFacts {
     Result<client::FsSpace> space;
     client::WaitingSpace to_be_freed{};
     Endangered endangered{};
+    Endangered for_now{}; // if silent disks count as lost
     RepairReport repairs{.known = false};
+    std::map<u32, Writers> writers{}; // of draining disks that no file needs
+
+    u64 unreadable() const { return std::max(endangered.unreadable, for_now.unreadable); }
 };
+
+// Only the disk knows the blocks of files that are still being written, and it tells them only to servers.
+Task<> askWriters(Client& client, net::Transport& servers, ShardFacts& shards) {
+    std::vector<BlockServiceId> empty;
+    for (const auto& [id, disk] : client.cluster.services())
+        if (disk.state == registry::DiskState::kDraining && disk.up && !shards.repairs.referred.contains(id))
+            empty.push_back(disk.id);
+    if (empty.empty() || !shards.repairs.known) co_return Ok{};
+    const u64 end = client.clock.now().value + kWritersLimit;
+    for (const BlockServiceId disk : empty) {
+        const auto found = co_await writersOf(client, servers, disk, end);
+        shards.writers[disk.value] = found ? *found : Writers::kUnknown;
+    }
+    shards.repairs = co_await askRepairs(client, disksToEmpty(client.cluster.map())); // a writer may have committed meanwhile
+    co_return Ok{};
+}
 
 nlohmann::json spaceJson(const ShardFacts& shards) {
     const client::FsSpace& space = *shards.space;
@@ -169,8 +193,8 @@ nlohmann::json spaceJson(const ShardFacts& shards) {
                           {"past_bytes", space.past_bytes},
                           {"endangered_files", endangered.contents}, // past versions, too
                           {"endangered_spans", endangered.spans},
-                          {"unreadable_files", endangered.unreadable},
-                          {"endangered_complete", endangered.complete},
+                          {"unreadable_files", shards.unreadable()},
+                          {"endangered_complete", endangered.complete && shards.for_now.complete},
                           {"endangered_unjudged", endangered.unjudged}};
     addWaitingSpace(out, space, shards.to_be_freed);
     return out;
@@ -187,7 +211,8 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
     out["servers"] = out["disks"] = out["groups"] = out["troubles"] = nlohmann::json::array();
     u64 servers_up = 0, disks_fine = 0, led = 0, whole = 0; // whole: groups with all their members
     bool low = false;
-    std::set<std::string> silent; // failure domains
+    std::set<std::string> silent;  // failure domains
+    std::vector<u32> without_room; // disks
     const Policy& policy = client.metadata.lastPolicyOf(client.metadata.root());
     const u32 span = geometry::maxSpan(policy);
     const u32 parity = std::min(geometry::choose(policy, 1).parity, geometry::choose(policy, span).parity);
@@ -205,7 +230,11 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
     for (const auto& [_, d] : client.cluster.services()) {
         if (gone.contains(d.id.value)) continue;
         const bool up = d.up && d.state == registry::DiskState::kUp;
-        const bool drained = d.state == registry::DiskState::kDraining && repairs.known && !repairs.referred.contains(d.id.value);
+        const auto asked = shards.writers.find(d.id.value);
+        const Writers writers = asked != shards.writers.end() ? asked->second : d.up ? Writers::kUnknown : Writers::kNone;
+        const bool empty = d.state == registry::DiskState::kDraining && repairs.known && !repairs.referred.contains(d.id.value);
+        const bool drained = empty && writers != Writers::kSome;
+        if (up && d.free < kRoomForRepair) without_room.push_back(d.id.value);
         disks_fine += up || (d.up && drained);
         if (!d.up || d.state == registry::DiskState::kDead) silent.insert(d.domain);
         const std::string server = registry::rowWithId(map.disks, d.id) ? serverName(map, d.server, "?") : "";
@@ -221,6 +250,8 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
                                 {"used", d.used},
                                 {"incarnation", d.incarnation.value}});
         if (d.state == registry::DiskState::kDraining && repairs.known) out["disks"].back()["drained"] = drained;
+        if (empty)
+            out["disks"].back()["being_written"] = writers == Writers::kUnknown ? nlohmann::json() : nlohmann::json(!drained);
     }
     for (const auto& g : map.groups) {
         const nlohmann::json& one = out["groups"].emplace_back(groupJson(map, hints, g, facts));
@@ -233,13 +264,15 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
     const bool works = !low && led == map.groups.size() && shards.space.has_value() && silent.size() <= parity && written &&
                        std::ranges::none_of(troubles, &Trouble::fails);
     // Files that only miss a block can be read, and nothing is away: they are counted, and raise no alarm.
-    const bool healthy = works && troubles.empty() && shards.endangered.unreadable == 0 && servers_up == map.servers.size() &&
+    const bool healthy = works && troubles.empty() && shards.unreadable() == 0 && servers_up == map.servers.size() &&
                          disks_fine == map.disks.size() && whole == map.groups.size();
     out["healthy"] = healthy;
     out["degraded"] = works && !healthy;
     out["writable"] = written.has_value();
     for (const Trouble& t : troubles) out["troubles"].push_back({{"server", t.server}, {"text", t.text}});
-    report.missed_blocks = shards.endangered.text() + repairs.text();
+    report.missed_blocks = shards.endangered.text();
+    if (shards.for_now.unreadable > shards.endangered.unreadable) report.missed_blocks += shards.for_now.textForNow();
+    report.missed_blocks += repairs.text() + repairs.textOfRoom(without_room);
     if (silent.size() > parity)
         report.missed_blocks += fmt::format(
             "more failure domains are missing ({}) than parity can replace ({}), so some files may be unreadable until disks are "
@@ -252,8 +285,36 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
                                         written.error().detail);
 }
 
+// With the cluster's key, `servers` is not null, and all keys count. Otherwise only the caller's own does.
+Task<> addExpiringKeys(Client& client, net::Transport* servers, u32 own_version, Status& report) {
+    std::vector<client::KeyEnd> ends;
+    const std::optional<client::KeyEnd> own = co_await client::askKeyEnd(client, own_version);
+    if (own) ends.push_back(*own);
+    if (servers) {
+        net::GroupCaller caller(client.clock, *servers, client.cluster, ClientId{}, Random(client.options.seed),
+                                client.metadata.caller().limits());
+        const registry::GetKeys all;
+        const auto list = co_await caller.query(kRegistryGroup, all);
+        if (list)
+            for (const net::KeyRow& key : list->keys)
+                if (const auto end = client::endOf(key, key.version); end && !(own && own->name == end->name))
+                    ends.push_back(*end);
+    }
+    const Wall now = client.clock.wall();
+    std::erase_if(ends, [&](const client::KeyEnd& end) { return !end.soon(now); });
+    std::ranges::sort(ends, {}, &client::KeyEnd::at);
+    nlohmann::json& out = report.facts["expiring_keys"] = nlohmann::json::array();
+    for (const client::KeyEnd& end : ends) {
+        if (out.size() < kKeysNamed) report.expiring += end.text(now) + "\n";
+        out.push_back({{"name", end.name}, {"expires", end.at.value / kSecond}});
+    }
+    if (ends.size() > kKeysNamed)
+        report.expiring += fmt::format("{} keys in all expire soon; `skua admin key list` shows when.\n", ends.size());
+    co_return Ok{};
+}
+
 // What the servers say of themselves is asked before.
-Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble> troubles) {
+Task<Result<Status>> gather(Client& client, net::Transport* servers, HostFacts facts, std::vector<Trouble> troubles) {
     CO_TRY_OK(co_await client.cluster.refresh());
     // A change of leaders is normal, so status reports only groups that still have no leader after a moment.
     for (int i = 0; i < kLooks && !allLed(client.cluster.map(), client.cluster.serverHints()); i++) {
@@ -275,7 +336,10 @@ Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble
     const bool confined = client.metadata.root() != kRoot; // such a key learns nothing about other files
     if (shards.space && !confined) {
         shards.endangered = co_await findEndangered(client, kJudgeLimit);
+        if (anyDiskIsSilent(client.cluster))
+            shards.for_now = co_await findEndangered(client, kJudgeLimit, nullptr, Silent::kIsLost);
         shards.repairs = co_await askRepairs(client, disksToEmpty(map));
+        if (servers) co_await askWriters(client, *servers, shards);
     }
     Status report;
     judge(client, map, hints, facts, shards, troubles, report);
@@ -309,9 +373,12 @@ Task<Result<Status>> gather(Client& client, HostFacts facts, std::vector<Trouble
 
 Result<Status> statusOf(client::Process& process) {
     HostFacts facts;
-    if (const auto servers = connectWithClusterKey(process, "skua status"))
-        facts = process.run(askHosts(servers->pool(), process.client().cluster.map().servers));
-    return process.run(gather(process.client(), std::move(facts), troublesOf(process)));
+    const auto servers = connectWithClusterKey(process, "skua status");
+    net::Pool* const as_server = servers ? &servers->pool() : nullptr;
+    if (as_server) facts = process.run(askHosts(*as_server, process.client().cluster.map().servers));
+    TRY(Status report, process.run(gather(process.client(), as_server, std::move(facts), troublesOf(process))));
+    (void)process.run(addExpiringKeys(process.client(), as_server, process.credentials().version, report));
+    return report;
 }
 
 void addWaitingSpace(nlohmann::json& out, const client::FsSpace& space, const client::WaitingSpace& waiting) {

@@ -15,6 +15,7 @@ struct Status {
     std::string upgrade;       // a sentence, if an upgrade waits for an administrator; else empty
     std::string shards;        // a sentence, if shards should be added or are being added; else empty
     std::string keys;          // a sentence, if volumes are not protected; else empty
+    std::string expiring;      // sentences about keys that expire soon, a line each; may be empty
     std::string missed_blocks; // sentences about files that miss blocks, a line each; may be empty
 };
 // Blocks, and runs the process's ring. It fails only if the registry does not answer. It shortens the limit of the client's

@@ -19,6 +19,8 @@ def a_disk_is_not_removed_under_a_writer():
             c.skua("admin", "drain", 1)
             refused = c.skua("admin", "remove", 1, check=False)
             assert refused.returncode == 1 and b"still being written" in refused.stderr, refused
+            assert "waits for a file that is still being written" in c.status_text(), c.status_text()
+            assert not any(disk.get("drained") for disk in c.status()["disks"])
         assert put.returncode == 0
         wait_for(lambda: c.skua("admin", "remove", 1, check=False).returncode == 0, 90, "the removal")
         assert c.skua("cat", "/recording").stdout == data

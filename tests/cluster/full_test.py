@@ -261,6 +261,18 @@ def status_does_not_say_that_everything_works_where_nothing_can_be_written():
 
 
 @promise
+def status_says_that_a_drain_waits_for_room():
+    with Cluster(disks=2, shards=1, options=SMALL) as c:
+        c.skua("admin", "set-read-only", "--disk", 2)
+        c.skua("put", "/small", input=BYTES[:MIB])
+        c.skua("admin", "set-up", "--disk", 2)
+        c.skua("admin", "set-read-only", "--disk", 1)
+        c.skua("put", "/large", input=BYTES * 6)
+        c.skua("admin", "drain", 1)
+        wait_for(lambda: "32.0 MiB of free space, and disk 2 has less" in c.status_text(), 30, "the reason")
+
+
+@promise
 def silent_disks_are_given_up_after_ten_seconds():
     with Cluster(disks=8, shards=2, options=NEVER_DEAD) as c:
         c.skua("put", "/f", input=BYTES * 4)

@@ -15,6 +15,11 @@ from watching import text_with, watched
 LARGE = os.urandom(3_000_000)
 
 
+def mount_logs(c):
+    logs = f"{c.scratch}/.local/state/skua/logs"
+    return b"".join(read(f"{logs}/{name}") for name in os.listdir(logs)).decode()
+
+
 @promise
 def a_revoked_key_ends_at_once_also_in_a_running_mount_and_its_name_can_be_used_again():
     with Cluster(disks=6) as c:
@@ -54,6 +59,30 @@ def a_key_expires():
         wait_for(lambda: keys_of(c)["guest"]["state"] == "expired", 30, "the expiry")
         wait_for(lambda: b"expired" in guest.skua("ls", "/", check=False).stderr, 10, "the refusal")
         staff.skua("ls", "/")
+        c.skua("admin", "key", "extend", "guest", "--expires", "never")
+        wait_for(lambda: guest.skua("ls", "/", check=False).returncode == 0, 10, "the old file to work again")
+        c.skua("admin", "key", "revoke", "guest")
+        assert "revoked" in refusal(c, "admin", "key", "extend", "guest", "--expires", "1d")
+
+
+@promise
+def status_metrics_and_the_mount_warn_of_a_key_until_it_is_extended():
+    with Cluster(disks=1, shards=1) as c:
+        guest, staff = with_key(c, "guest", "--expires", "3d"), with_key(c, "staff", "--expires", "90d", "--rights", "all")
+        warning = "The key 'guest' expires in 2 days"
+        assert warning in c.skua("status").stdout.decode(), "the exit code stays 0"
+        assert [key["name"] for key in c.status()["expiring_keys"]] == ["guest"]
+        assert warning in guest.status_text() and "expires" not in staff.status_text()
+        text_with(watched(c, "registry-0"), "/metrics/cluster", 'skua_cluster_key_expiry_seconds{key="guest"} 25')
+        point = guest.another_mount()
+        wait_for(lambda: warning in mount_logs(c), 10, "a line in the mount's log")
+        with open(f"{point}/f", "wb", buffering=0) as opened:
+            opened.write(b"kept")
+            c.skua("admin", "key", "extend", "guest", "--expires", "30d")
+        assert guest.skua("cat", "/f").stdout == b"kept" and c.status()["expiring_keys"] == []
+        c.skua("admin", "key", "rotate", "staff")
+        assert "'staff' was rotated, and the version here expires in 23 hours" in staff.status_text()
+        assert "--force" in refusal(c, "admin", "key", "extend", "staff", "--expires", "1d")
 
 
 @promise

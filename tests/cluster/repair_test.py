@@ -76,6 +76,8 @@ def status_asks_for_confirm_dead_when_too_many_disks_fail():
             c.kill(f"blocks-{n}")
         wait_for(lambda: "`skua admin confirm-dead --disk " in c.status_text(), 40, "the request")
         assert "some files may be unreadable" in c.status_text()
+        assert "1 file or past version cannot be read" in c.status_text() and c.status()["space"]["unreadable_files"] == 1
+        assert c.skua("find", "--endangered").stdout == b"/file\n"
         c.up()
         wait_for(lambda: c.status()["healthy"], 40, "a healthy cluster")
 

@@ -59,8 +59,8 @@ Task<Result<>> undrain(Client& client, std::string text) {
     co_return Ok{};
 }
 
-Task<Result<>> remove(Client& client, std::string text) {
-    CO_TRY(const auto disks, co_await admin::removableDisks(client, text));
+Task<Result<>> remove(Client& client, net::Pool& pool, std::string text) {
+    CO_TRY(const auto disks, co_await admin::removableDisks(client, pool, text));
     for (const admin::NamedDisk& disk : disks) {
         CO_TRY_OK(co_await admin::setDisk(client, disk.row.id, DiskState::kRemoved));
         // The folder of a dead disk may hold its replacement by now.
@@ -74,7 +74,7 @@ Task<Result<>> remove(Client& client, std::string text) {
 
 int removeDisks(client::Process& process, const std::string& text) {
     const registry::ClusterMap before = process.client().cluster.map();
-    const int code = withClusterKey(process, [&](Client& client, net::Pool&) { return remove(client, text); });
+    const int code = withClusterKey(process, [&](Client& client, net::Pool& pool) { return remove(client, pool, text); });
     if (code != kFine) return code;
     for (const std::string& server : admin::emptiedServers(before, text)) {
         const auto said = retireServer(process.config().file(), server);

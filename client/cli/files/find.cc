@@ -18,6 +18,7 @@ struct FindFlags {
 // Contents that miss blocks, and which of them the walk came across.
 struct Missing {
     u32 spans = 0, unreadable = 0;
+    u32 unreadable_now = 0; // while disks are silent
     bool seen = false;
 };
 using MissingBlocks = std::unordered_map<u64, Missing>;
@@ -32,11 +33,29 @@ void tellPastOnes(const MissingBlocks& missing) {
     u64 past = 0, unreadable = 0;
     for (const auto& [_, m] : missing) {
         past += !m.seen;
-        unreadable += !m.seen && m.unreadable > 0;
+        unreadable += !m.seen && m.unreadable + m.unreadable_now > 0;
     }
     if (past == 0) return;
-    fail(fmt::format("{}, too{}", past == 1 ? "1 past version misses blocks" : fmt::format("{} past versions miss blocks", past),
+    fail(fmt::format("{} past {} several in one failure domain, too{}", past,
+                     past == 1 ? "version misses blocks or has" : "versions miss blocks or have",
                      unreadable ? fmt::format("; {} cannot be read", unreadable) : ""));
+}
+
+// False: some shards could not be asked, which is reported.
+Task<bool> askMissing(Client& client, MissingBlocks& missing) {
+    const auto keep = [&](const admin::EndangeredPart& c) {
+        Missing& m = missing[c.content.value];
+        m.spans += c.spans;
+        m.unreadable += c.unreadable;
+    };
+    const auto keep_unreadable = [&](const admin::EndangeredPart& c) {
+        if (c.unreadable > 0) missing[c.content.value].unreadable_now += c.unreadable;
+    };
+    auto judged = co_await admin::findEndangered(client, 0, keep);
+    if (judged.complete && admin::anyDiskIsSilent(client.cluster))
+        judged = co_await admin::findEndangered(client, 0, keep_unreadable, admin::Silent::kIsLost);
+    for (const std::string& shard : judged.unjudged) fail("files that miss blocks could not be listed on " + shard);
+    co_return judged.complete;
 }
 
 Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, u32 depth) {
@@ -45,16 +64,7 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
     if (!path) co_return usage(path.error().detail);
     MissingBlocks missing;
     bool complete = true;
-    if (flags.endangered) {
-        const auto keep = [&](const auto& c) {
-            Missing& m = missing[c.content.value];
-            m.spans += c.spans;
-            m.unreadable += c.unreadable;
-        };
-        const auto judged = co_await admin::findEndangered(client, 0, keep);
-        for (const std::string& shard : judged.unjudged) fail("files that miss blocks could not be listed on " + shard);
-        complete = judged.complete;
-    }
+    if (flags.endangered) complete = co_await askMissing(client, missing);
     JsonList json;
     const u64 now = wallNow().value;
     client::Walk walk = reportingWalk(flags.endangered && missing.empty() ? 0 : depth);
@@ -71,13 +81,15 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
         if (flags.json) {
             nlohmann::json one = toJson(w.attributes);
             one["path"] = w.path;
-            if (flags.endangered) one["endangered_spans"] = misses->second.spans;
-            if (flags.endangered) one["unreadable_spans"] = misses->second.unreadable;
+            if (flags.endangered) one["endangered_spans"] = std::max(misses->second.spans, misses->second.unreadable_now);
+            if (flags.endangered) one["unreadable_spans"] = std::max(misses->second.unreadable, misses->second.unreadable_now);
             json.add(one);
         } else {
             print(shownName(w.path) + "\n");
             if (flags.endangered && misses->second.unreadable > 0)
                 fail(w.path + ": cannot be read, because more blocks are lost than parity can replace");
+            else if (flags.endangered && misses->second.unreadable_now > 0)
+                fail(w.path + ": cannot be read until disks are back");
         }
         return true;
     };
@@ -120,7 +132,7 @@ void addFind(Commands& all) {
     f.option("--size", o->size, "+10M: at least, -4K: at most, 0: exactly this size");
     f.option("--newer", o->newer, "Changed within this time: 30s, 5m, 12h, 7d");
     f.option("--depth", o->depth, "Number of levels below PATH (default: all)");
-    f.flag("--endangered", o->endangered, "Only files that miss blocks, and may be lost with the next disk");
+    f.flag("--endangered", o->endangered, "Only files that miss blocks or have several in one failure domain, or cannot be read");
     f.flag("--json", o->json, "Print JSON");
 }
 

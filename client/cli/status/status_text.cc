@@ -157,8 +157,13 @@ struct Problems {
                 text += fmt::format("{} is marked dead by an administrator, but responding; {} uses it again\n", disk, set_up);
             else if (state == "read-only")
                 text += fmt::format("{} is read-only and takes no new blocks; {} ends that\n", disk, set_up);
+            else if (const Json written = d.value("being_written", Json(false)); written == true)
+                text += disk +
+                        " is draining, and waits for a file that is still being written; if its writer was killed, that takes up "
+                        "to an hour\n";
             else if (d.value("drained", false))
-                text += fmt::format("{} is drained: no file needs it; `skua admin remove {}`, then take it out\n", disk,
+                text += fmt::format("{} is drained{}; `skua admin remove {}`, then take it out\n", disk,
+                                    written.is_null() ? ", unless a file is still being written to it" : ": no file needs it",
                                     d["id"].get<u64>());
             else text += fmt::format("{} is {}\n", disk, state);
         }
@@ -310,7 +315,7 @@ std::string statusText(const StatusReport& report, bool details) {
     if (!report.upgrade.empty()) text += report.upgrade + "\n";
     if (!report.shards.empty()) text += report.shards + "\n";
     if (!report.keys.empty()) text += report.keys + "\n";
-    text += report.missed_blocks;
+    text += report.expiring + report.missed_blocks;
     if (!report.unwritable.empty()) text += report.unwritable + "\n";
     text += problems.servers() + problems.disks() + problems.groups();
     if (details) text += allDetails(report);
