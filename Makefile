@@ -90,10 +90,10 @@ carried = $(call static,$(1) -luring -lxxhash -lssl -lcrypto)
 UPDATED = $(OPENSSL_VERSION)
 programLibs = $(call carried,$(1) -lrocksdb -lgflags -lsnappy -lz -lbz2 -llz4 -lzstd -ljemalloc_pic) \
     -Wl,-rpath,'$$ORIGIN/../lib/skua:$$ORIGIN/../../lib/skua'
-LIBS_libskua = $(call carried,) -Wl,-z,defs -Wl,-rpath,'$$ORIGIN/skua'
+LIBS_libskua = $(filter-out -lisal,$(call carried,)) -Wl,-z,defs
 else
 programLibs = $(1) $(LIBS)
-LIBS_libskua = $(LIBS_CORE)
+LIBS_libskua = $(filter-out -lisal,$(LIBS_CORE))
 endif
 
 # --- what is built from what --------------------------------------------------------------------------
@@ -166,11 +166,20 @@ $(O)/$(1): $(call linked,$(USES_$(1))) $(call objects,$(MAIN_$(1))) $(OLD_LIBC) 
 endef
 $(foreach p,$(PROGRAMS),$(eval $(call program,$(p))))
 
+# A program that loads libskua could replace functions of the system's ISA-L. So libskua has a copy with other names.
+$(O)/libskua-isal.so.2 $(O)/isal_calls.o &: tools/package/rename_isal.py | deps-quick
+	$(call step,RENAME $(O)/libskua-isal.so.2,1)
+	$(Q)python3 $< "$$($(CXX) $(FOR_OTHER) -print-file-name=libisal.so)" $(O)/libskua-isal.so.2 $(O)/isal_calls.s
+	$(Q)$(CXX) $(FOR_OTHER) -c $(O)/isal_calls.s -o $(O)/isal_calls.o
+
 # Its threads may run until the process has ended. So it is never unloaded, and destroys nothing at exit (tools/package/no_exit.cc).
+# isal_calls.o comes after OpenSSL, which must find its own gf_mul first.
 libskua: $(O)/libskua.so.1
-$(O)/libskua.so.1: $(call linked,api client map core) $(O)/obj/tools/package/no_exit.o $(OLD_LIBC) client/api/skua.map $(UPDATED) Makefile
+$(O)/libskua.so.1: $(call linked,api client map core) $(O)/obj/tools/package/no_exit.o $(OLD_LIBC) client/api/skua.map $(UPDATED) Makefile \
+    $(O)/libskua-isal.so.2 $(O)/isal_calls.o
 	$(call step,LINK $@,1)
-	$(Q)$(CXX) $(LDFLAGS) -shared -o $@ $(filter %.o,$^) $(LIBS_libskua) \
+	$(Q)$(CXX) $(LDFLAGS) -shared -o $@ $(filter-out %/isal_calls.o,$(filter %.o,$^)) $(LIBS_libskua) \
+	    $(O)/isal_calls.o $(O)/libskua-isal.so.2 -Wl,-rpath,'$$ORIGIN/skua:$$ORIGIN',-Bsymbolic \
 	    -Wl,-soname,$(@F),--version-script=client/api/skua.map,-z,nodelete,--wrap=__cxa_atexit
 	$(Q)ln -sf $(@F) $(O)/libskua.so
 

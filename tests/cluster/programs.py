@@ -13,10 +13,10 @@ CLIENTS = f"{ROOT}/build/python-clients"
 PYTHON_ENV = {"PYTHONPATH": f"{ROOT}/client/python:{CLIENTS}", "SKUA_LIBRARY": f"{BUILD}/libskua.so.1", "PYTHONDONTWRITEBYTECODE": "1"}
 
 
-def compile_c(source, folder):
+def compile_c(source, folder, *more):
     program = f"{folder}/{os.path.basename(source).removesuffix('.c')}"
     run("clang++-19" if SANITIZER else "clang-19", "-x", "c", "-std=gnu99", "-O2", "-g", "-Wall", "-Wextra", "-Werror", "-pthread",
-        *([f"-fsanitize={SANITIZER}"] if SANITIZER else []), f"-I{ROOT}/client/api", source, "-o", program, "-fuse-ld=lld-19",
+        *([f"-fsanitize={SANITIZER}"] if SANITIZER else []), f"-I{ROOT}/client/api", source, *more, "-o", program, "-fuse-ld=lld-19",
         f"-L{BUILD}", f"-Wl,-rpath,{BUILD}", "-lskua")
     return program
 

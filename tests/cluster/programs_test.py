@@ -26,6 +26,16 @@ def the_calls_do_what_the_header_says_with_and_without_io_uring():
 
 
 @promise
+def functions_of_the_host_program_do_not_replace_those_that_compute_parity():
+    with Cluster(disks=6, shards=1) as c:
+        calls = compile_c(c_program("calls.c"), c.scratch, c_program("own_names.c"), "-Wl,--export-dynamic")
+        run(calls, "write", "/written", env=c.env)
+        for name in ("blocks-1", "blocks-2"):
+            c.kill(name)
+        run(calls, "read", "/read", env=c.env)
+
+
+@promise
 def a_whole_cluster_and_its_mount_work_where_io_uring_is_forbidden():
     with Cluster(up=False) as c:
         skua = functools.partial(run, compile_c(c_program("no_io_uring.c"), c.scratch), c.binary(), env=c.env)
@@ -61,8 +71,8 @@ def programs_and_library_need_only_glibc_2_34_and_the_isa_l_that_they_bring():
     if SANITIZER:
         raise Skip("programs with sanitizers use the system's libraries")
     for path in [*glob.glob(f"{BUILD}/skua*"), f"{BUILD}/libskua.so.1"]:
-        said = run("objdump", "-p", path).stdout.decode()
-        assert {name for name in re.findall(r"NEEDED +(\S+)", said) if not name.startswith("ld-")} <= {"libc.so.6", "libm.so.6", "libisal.so.2"}, path
+        said, isal = run("objdump", "-p", path).stdout.decode(), "libskua-isal.so.2" if path.endswith(".so.1") else "libisal.so.2"
+        assert {name for name in re.findall(r"NEEDED +(\S+)", said) if not name.startswith("ld-")} <= {"libc.so.6", "libm.so.6", isal}, path
         assert max(map(int, re.findall(r"GLIBC_2\.(\d+)", said))) <= 34, path
 
 
@@ -73,9 +83,18 @@ def no_library_inside_a_program_replaces_a_function_of_isa_l():
     isal = symbols("-D", "--defined-only", re.search(r"=> (\S*libisal\S*)", run("ldd", f"{BUILD}/skua").stdout.decode())[1])
     called = symbols("--undefined-only", *glob.glob(f"{BUILD}/joined/*.o"), *glob.glob(f"{BUILD}/obj/core/*/*.o")) & isal
     assert "gf_mul" in isal and "ec_encode_data" in called
-    for path in [*glob.glob(f"{BUILD}/skua*"), f"{BUILD}/libskua.so.1"]:
+    for path in glob.glob(f"{BUILD}/skua*"):
         replaced = symbols("-D", "--defined-only", path) & isal | symbols("--defined-only", path) & called
         assert not replaced, (path, replaced)
+
+
+@promise
+def the_library_shares_no_name_with_its_host_but_those_of_the_c_library():
+    if SANITIZER:
+        raise Skip("programs with sanitizers use the system's libraries")
+    for path in (f"{BUILD}/libskua.so.1", f"{BUILD}/libskua-isal.so.2"):
+        names = run("nm", "-D", "--format=just-symbols", path).stdout.decode().split()
+        assert not [name for name in names if not re.match(r"skua_|SKUA_|_ITM_|__gmon_start__|.*@GLIBC_", name)], path
 
 
 @promise

@@ -18,6 +18,7 @@ for program in $daemons; do
     "$build/$program" --man-page > "$made/$program.8"
 done
 "$here/tools/package/libraries.sh" "$build" "$to/lib"
+install -m 644 "$(ldd "$build/skua" | awk '$1 == "libisal.so.2" {print $3}')" "$to/lib/skua/libisal.so.2"
 ln -sf libskua.so.1 "$to/lib/libskua.so"
 [ -z "${STRIP:-}" ] || strip --strip-unneeded --remove-section=.comment "$to/bin/skua" "$to"/libexec/skua/* "$to/lib/libskua.so.1"
 install -D -m 644 "$here/client/api/skua.h" "$to/include/skua.h"

@@ -428,6 +428,10 @@ static void forks(void) {
     TRUE(skua_stat(fs, at("of a daemon"), 0, &made) == 0 && made.uid == 1234);
 }
 
+/* The caller stops block servers between these two parts. */
+static void writeOnly(void) { put("large", bytes, LARGE); }
+static void readOnly(void) { expect("../written/large", bytes, LARGE); }
+
 static int descriptors(void) {
     int count = 0;
     DIR* all = opendir("/proc/self/fd");
@@ -440,9 +444,19 @@ int main(int argc, char** argv) {
     const struct {
         const char* name;
         void (*run)(void);
-    } parts[] = {{"files", files},       {"names", names},    {"ranges", ranges},           {"memory", ownMemory},
-                 {"versions", versions}, {"long", longCalls}, {"uncommitted", uncommitted}, {"locks", locks},
-                 {"history", history},   {"threads", threads}, {"forks", forks}};
+    } parts[] = {{"files", files},
+                 {"names", names},
+                 {"ranges", ranges},
+                 {"memory", ownMemory},
+                 {"versions", versions},
+                 {"long", longCalls},
+                 {"uncommitted", uncommitted},
+                 {"locks", locks},
+                 {"history", history},
+                 {"threads", threads},
+                 {"forks", forks},
+                 {"write", writeOnly},
+                 {"read", readOnly}};
     struct sigaction before[32] = {0}, after;
     size_t part = 0;
     while (argc == 3 && part < sizeof parts / sizeof *parts && strcmp(parts[part].name, argv[1]) != 0) part++;
