@@ -122,7 +122,7 @@ struct skua_time {
     int64_t nanoseconds;
 };
 struct skua_stat {
-    uint64_t inode; /* In a snapshot, its highest bit is set, and each connection and process has numbers of its own. */
+    uint64_t inode; /* In a snapshot, its highest bit is set. Each snapshot has its own numbers, the same for all clients. */
     uint64_t size;
     uint32_t mode; /* with the type, for S_ISDIR() and the like */
     uint32_t links;

@@ -192,8 +192,8 @@ std::string modeText(u32 mode) {
     return s;
 }
 
-nlohmann::json toJson(const Attributes& a) {
-    return {{"inode", a.inode.value},
+nlohmann::json toJson(Client& client, const Attributes& a) {
+    return {{"inode", client.metadata.snapshots().shownNumber(a.inode.value)},
             {"mode", a.mode},
             {"uid", a.uid},
             {"gid", a.gid},

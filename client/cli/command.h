@@ -114,7 +114,7 @@ client::Owner ourOwner(); // of new files: the user who runs us
 using client::humanBytes;
 std::string humanTime(Wall wall); // "2026-11-22 13:05"
 std::string modeText(u32 mode);   // "drwxr-xr-x"
-nlohmann::json toJson(const Attributes& a);
+nlohmann::json toJson(Client& client, const Attributes& a);
 Wall wallNow();
 
 } // namespace skua::cli

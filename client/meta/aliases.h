@@ -43,6 +43,9 @@ public:
         u64 id = 0;
     };
     std::optional<Meaning> meaningOf(u64 alias);
+    // The inode number that programs see. For an alias, it depends only on the snapshot and the real id, so all clients agree.
+    // Bit 63 is set, and the numbers of one snapshot never collide. Any other id, and a stale alias, is its own number.
+    u64 shownNumber(u64 id);
 
 private:
     using Range = std::pair<Scope, u32>; // with the high bits of the counters

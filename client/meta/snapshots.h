@@ -34,6 +34,7 @@ public:
     // Without a budget, no answer is remembered.
     void cacheUpTo(u64 bytes) { cache_.setBudget(bytes); }
     InodeId aliasOf(const Scope& scope, InodeId inode) { return {aliases_.aliasOf(scope, inode.value)}; }
+    u64 shownNumber(u64 id) { return aliases_.shownNumber(id); }
     // Of an InodeId or a ContentId. A stale alias gives none.
     template <class Id>
     Id realOf(Id alias) {

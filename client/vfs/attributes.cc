@@ -116,7 +116,7 @@ struct stat AttributeCache::statOf(const Node& node) {
     st.st_blksize = kBlockSize;
     st.st_rdev = static_cast<dev_t>(a.device);
     st.st_mtim = client::timeOf(a.mtime);
-    st.st_ino = node.ino;
+    st.st_ino = vfs_.client.metadata.snapshots().shownNumber(node.ino);
     st.st_atim = client::timeOf(vfs_.accessTimes.of(node));
     st.st_ctim = client::timeOf(node.ctime());
     if (node.dirty()) {

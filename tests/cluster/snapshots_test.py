@@ -46,6 +46,10 @@ def every_directory_shows_its_snapshots_which_cannot_be_changed():
         old = f"{lab}/d/.snapshots/monday"
         assert read(f"{old}/link") == OLD == c.skua("cat", "/lab/d/.snapshots/monday/f").stdout
         assert os.getxattr(f"{old}/f", "user.a") == b"then" and os.stat(f"{old}/f").st_ino != os.stat(f"{lab}/d/f").st_ino
+        numbers = {os.stat(f"{old}/f").st_ino, os.stat(f"{other}/.snapshots/monday/d/f").st_ino,
+                   *(one.inode() for one in os.scandir(f"{other}/d/.snapshots/monday") if one.name == "f"),
+                   json.loads(c.skua("stat", "--json", "/lab/d/.snapshots/monday/f").stdout)["inode"]}
+        assert len(numbers) == 1, numbers
         for change in ((write, f"{old}/f"), (write, f"{old}/new"), (os.unlink, f"{old}/f"), (os.mkdir, f"{old}/new"),
                        (os.chmod, f"{old}/f", 0), (os.truncate, f"{old}/f", 0), (os.rename, f"{old}/f", f"{lab}/g"),
                        (os.link, f"{old}/f", f"{lab}/g"), (os.rmdir, old), (os.setxattr, f"{old}/f", "user.a", b""),
@@ -63,6 +67,7 @@ def every_directory_shows_its_snapshots_which_cannot_be_changed():
         c.skua("put", "/lab/d/f", input=b"another")
         c.skua("snapshot", "create", "/lab", "monday")
         wait_for(lambda: errno_of(read, f"{old}/f") == 0 and read(f"{old}/f") == b"another", 20, "the name's new snapshot")
+        assert os.stat(f"{old}/f").st_ino not in numbers
         assert "is not a volume" in refusal(c, "snapshot", "create", "/lab/d")
         assert c.skua("admin", "fsck").stdout == b"no problems found\n"
 

@@ -79,7 +79,7 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
         if (!flags.size.empty() && !sizeMatches(flags.size, bytes, w.attributes.size)) return true;
         if (!flags.newer.empty() && w.attributes.mtime.value + newer_ns < now) return true;
         if (flags.json) {
-            nlohmann::json one = toJson(w.attributes);
+            nlohmann::json one = toJson(client, w.attributes);
             one["path"] = w.path;
             if (flags.endangered) one["endangered_spans"] = std::max(misses->second.spans, misses->second.unreadable_now);
             if (flags.endangered) one["unreadable_spans"] = std::max(misses->second.unreadable, misses->second.unreadable_now);

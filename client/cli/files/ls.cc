@@ -67,7 +67,7 @@ std::string columns(const std::vector<client::Listed>& all) {
 Task<> show(Client& client, const LsFlags& flags, const std::vector<client::Listed>& all, std::string dir, JsonList& json) {
     if (flags.json) {
         for (const auto& e : all) {
-            nlohmann::json one = e.attributes ? toJson(*e.attributes) : nlohmann::json::object();
+            nlohmann::json one = e.attributes ? toJson(client, *e.attributes) : nlohmann::json::object();
             one["name"] = e.name;
             one["path"] = client::joinPath(dir, e.name);
             json.add(one);

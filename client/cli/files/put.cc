@@ -26,7 +26,7 @@ Task<int> put(client::Process& process, PutFlags flags, std::optional<u32> mode)
     auto made = co_await fs.putFile(*path, options, source);
     co_await source.close();
     if (!made) co_return fail(made.error());
-    if (flags.json) print(toJson(*made));
+    if (flags.json) print(toJson(process.client(), *made));
     co_return kFine;
 }
 

@@ -26,7 +26,7 @@ Task<int> stat(Client& client, const StatFlags& flags) {
         }
         const Attributes& a = *place->attributes;
         if (flags.json) {
-            nlohmann::json one = toJson(a);
+            nlohmann::json one = toJson(client, a);
             one["path"] = place->path;
             one["shard"] = a.inode.shard().value;
             json.push_back(std::move(one));
@@ -34,9 +34,10 @@ Task<int> stat(Client& client, const StatFlags& flags) {
         }
         print(fmt::format("  path {}\n  mode {} ({:04o})   uid {}   gid {}   links {}\n", shownName(place->path),
                           modeText(a.mode), a.mode & 07777, a.uid, a.gid, a.nlink));
+        const u64 inode = client.metadata.snapshots().shownNumber(a.inode.value);
         const std::string entries = a.inode.isDirectory() ? fmt::format("   entries {}", a.entries) : "";
         print(fmt::format("  size {}   stored {}{}\n inode {}   shard {}   content {}   generation {}\n", a.size, a.stored,
-                          entries, a.inode.value, a.inode.shard().value, a.content.value, a.generation.value));
+                          entries, inode, a.inode.shard().value, a.content.value, a.generation.value));
         print(fmt::format(" mtime {}   ctime {}   birth {}\n", humanTime(a.mtime), humanTime(a.ctime), humanTime(a.birth)));
     }
     if (flags.json) print(flags.paths.size() == 1 && json.size() == 1 ? json[0] : json);

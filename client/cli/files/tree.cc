@@ -65,7 +65,7 @@ Task<int> tree(Client& client, const TreeFlags& flags) {
     client::Walk walk = reportingWalk(flags.depth);
     walk.enter = [&](const client::Walked& w) {
         if (!flags.json) return drawing.enter(w);
-        nlohmann::json one = toJson(w.attributes);
+        nlohmann::json one = toJson(client, w.attributes);
         one["path"] = w.path;
         one["depth"] = w.depth;
         json.add(one);
