@@ -64,7 +64,14 @@ int lockAs(skua_fs* fs, skua_file file, int how, FileLock wanted) {
     return perform(fs, lockFile, file, wanted, (how & SKUA_WAIT) != 0);
 }
 
+// A caller's negative number arrives here as a huge one.
+int checkSigns(u64 offset, u64 size) {
+    if (offset <= INT64_MAX && size <= INT64_MAX - offset) return 0;
+    return fail(EINVAL, "an offset or a size is negative, or their sum is 2^63 or more");
+}
+
 int checkRange(u64 offset, u64 size) {
+    if (const int failed = checkSigns(offset, size)) return failed;
     if (offset <= kMaxFileSize && size <= kMaxFileSize - offset) return 0;
     return fail(EFBIG, "a file has at most 2^60 bytes");
 }
@@ -84,6 +91,7 @@ skua_file skua_open(skua_fs* fs, const char* path, int flags, uint32_t mode) {
 
 int64_t skua_read(skua_fs* fs, skua_file file, void* buffer, size_t size, uint64_t offset) {
     if (!buffer && size > 0) return missingArgument();
+    if (const int failed = checkSigns(offset, size)) return failed;
     offset = std::min(offset, kMaxFileSize);
     LongCall call;
     for (std::size_t done = 0;;) {
@@ -121,7 +129,8 @@ int skua_sync(skua_fs* fs, skua_file file) { return perform(fs, syncFile, file);
 int skua_lock(skua_fs* fs, skua_file file, int how) { return lockAs(fs, file, how, {}); }
 
 int skua_lock_range(skua_fs* fs, skua_file file, int how, uint64_t offset, uint64_t size) {
-    if (offset > INT64_MAX || size > INT64_MAX - offset) return fail(EOVERFLOW, "a lock must end before offset 2^63");
+    if (const int failed = checkSigns(offset, 0)) return failed;
+    if (size > INT64_MAX - offset) return fail(EOVERFLOW, "a lock must end before offset 2^63");
     FileLock wanted;
     wanted.kind = LockKind::kRange;
     wanted.from = offset;

@@ -68,7 +68,8 @@ skua_file skua_open(skua_fs* fs, const char* path, int flags, uint32_t mode);
 /* Makes the changes durable, and releases the file's locks. Check the result: writes can fail as late as here. The file or
  * directory is closed in any case. */
 int skua_close(skua_fs* fs, skua_file file);
-/* Returns fewer than `size` bytes only at the end of the file. */
+/* Returns fewer than `size` bytes only at the end of the file. In this call and the next two, an offset or a size that would be
+ * negative as an off_t gives EINVAL, and so does such a sum of both. */
 int64_t skua_read(skua_fs* fs, skua_file file, void* buffer, size_t size, uint64_t offset);
 /* Returns `size`, or an error after which a part may have been written. With O_APPEND, `offset` is ignored, and
  * the writes of other threads can come between the parts of a write of over 1 MiB. */

@@ -68,8 +68,14 @@ static void files(void) {
     IS(0, skua_sync(fs, file));
     IS(3, skua_read(fs, file, back, 100, 5));
     IS(0, memcmp(back, "abc", 3));
-    IS(0, skua_read(fs, file, back, 100, UINT64_MAX));
-    IS(-EFBIG, skua_write(fs, file, "x", 1, UINT64_MAX));
+    IS(0, skua_read(fs, file, back, 100, INT64_MAX - 100));
+    IS(-EINVAL, skua_read(fs, file, back, 100, INT64_MAX));
+    IS(-EINVAL, skua_read(fs, file, back, 100, -1));
+    IS(-EINVAL, skua_read(fs, file, back, -1, 0));
+    IS(-EFBIG, skua_write(fs, file, "x", 1, 1ull << 60));
+    IS(-EINVAL, skua_write(fs, file, "x", 1, -1));
+    IS(-EINVAL, skua_truncate(fs, file, -1));
+    IS(-EINVAL, skua_lock_range(fs, file, SKUA_SHARED, -1, 1));
     IS(0, skua_unlink(fs, at("large")));
     IS(0, skua_fstat(fs, file, &st));
     IS(8, st.size);
