@@ -67,15 +67,16 @@ Result<client::ProcessOptions> optionsFrom(const char* config, const char* text)
     std::error_code unknown;
     if (!found.file().empty()) options.config = std::filesystem::absolute(found.file(), unknown);
     client::fitBudgets(options.client, usableMemory(), vfs::Options().dirty_mib << 20);
+    u64& timeout_ns = options.client.limits.total_ns;
     for (const std::string& option : splitList(text ? text : "")) {
         if (!option.starts_with("timeout="))
             return Error(Code::Invalid, "'" + option + "' is not an option; there is only timeout=TIME");
         TRY(const u64 ns, parseDuration(option.substr(option.find('=') + 1)));
         if (ns < kSecond || ns > 365 * kDay) return Error(Code::Invalid, "the timeout must be between a second and a year");
-        options.start_limit_ns = options.client.limits.total_ns = options.client.space_wait_ns = ns;
+        options.start_limit_ns = timeout_ns = options.client.space_wait_ns = ns;
         options.client.limits.attempt_ns = std::min(ns, options.client.limits.attempt_ns);
-        options.client.patience = {ns, ns, ns, false};
     }
+    options.client.patience = {timeout_ns, timeout_ns, timeout_ns, false};
     return options;
 }
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The Python package: fsspec's suite, pandas, pyarrow and Dask; errors, fork, pickle, threads and Ctrl-C."""
 import atexit
+import concurrent.futures
 import contextlib
 import errno
 import functools
@@ -429,10 +430,10 @@ def other_threads_run_while_one_waits_and_a_timeout_is_no_missing_file():
 
 
 @promise
-def missing_disks_are_decoded_or_reported_and_the_first_read_after_their_return_works():
+def missing_disks_are_decoded_awaited_or_reported_and_the_first_read_after_their_return_works():
     import_skuafs()
     with Cluster(disks=6, shards=1) as c:
-        fs = connect(config=c.env["SKUA_CONFIG"], timeout=2)
+        fs = connect(config=c.env["SKUA_CONFIG"], timeout=7)     # longer than the command line waits
         c.skua("put", "/f", input=DATA)
         names = [f"blocks-{n}" for n in range(6)]
         for name in names[:2]:
@@ -440,9 +441,15 @@ def missing_disks_are_decoded_or_reported_and_the_first_read_after_their_return_
         assert connect(config=c.env["SKUA_CONFIG"]).cat("/f") == DATA
         for name in names[2:]:
             c.kill(name)
-        with raises(OSError):
-            fs.cat(["/f"], on_error="omit")
-        c.cluster("start", *names)
+        patient = connect(config=c.env["SKUA_CONFIG"])
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            read, written = threads.submit(patient.cat, "/f"), threads.submit(patient.pipe, "/g", DATA)
+            try:
+                with raises(OSError):
+                    fs.cat(["/f"], on_error="omit")
+            finally:
+                c.cluster("start", *names)
+            assert read.result() == DATA and written.result() is None
         time.sleep(1)       # For so long, a client trusts what it has last heard.
         assert c.skua("cat", "/f").stdout == DATA == fs.cat("/f")
 
