@@ -1,41 +1,49 @@
-// skua_read_many(): the part on the program's thread, which copies what a Batch reads.
+// skua_read_many() and its variants: the part on the program's thread, which copies what a Batch reads.
 #include "client/api/batch.h"
 #include "client/api/connection.h"
+
+struct skua_batch {
+    skua_fs* fs = nullptr;
+    std::span<skua_range> ranges;
+    std::shared_ptr<skua::api::Batch> batch;
+    skua::api::Portion portion = {};     // taken, and not copied yet
+    std::vector<std::size_t> needy = {}; // its ranges that have no memory
+    skua::api::LongCall call = {};
+    std::optional<int> outcome = {};
+};
 
 namespace skua::api {
 
 namespace {
 
-struct Allocator {
-    void (*allocate)(void*, skua_range*) = nullptr;
-    void* context = nullptr;
-};
-
-// False: the range has got no memory.
-bool copyStep(const Step& step, skua_range& range, Allocator allocator) {
-    if (!range.buffer && step.at == 0) {
-        range.result = static_cast<i64>(step.total);
-        allocator.allocate(allocator.context, &range);
+// Returns the ranges that have got no memory.
+std::vector<std::size_t> copySteps(const std::vector<Step>& steps, std::span<skua_range> ranges) {
+    std::vector<std::size_t> unwanted;
+    for (const Step& step : steps) {
+        char* const buffer = static_cast<char*>(ranges[step.index].buffer);
+        u64 at = step.at;
+        if (!buffer) unwanted.push_back(step.index);
+        else
+            for (const Buffer& piece : step.pieces) at += piece.view().copy(buffer + at, step.total - at);
     }
-    if (!range.buffer) return false;
-    u64 at = step.at;
-    for (const Buffer& piece : step.pieces) at += piece.view().copy(static_cast<char*>(range.buffer) + at, step.total - at);
-    return true;
+    return unwanted;
 }
 
-// Returns 0, or the error that has ended the whole call.
-int copyAll(skua_fs& fs, const std::shared_ptr<Batch>& batch, std::span<skua_range> ranges, Allocator allocator) {
-    std::vector<std::size_t> unwanted;
-    LongCall call;
-    for (bool last = false; !last;) {
-        Portion portion;
-        if (const int failed = call.interrupted()) return failed;
-        if (const int failed = performInto(portion, &fs, Batch::takePortion, batch, std::exchange(unwanted, {}))) return failed;
-        for (const Step& step : portion.steps)
-            if (!copyStep(step, ranges[step.index], allocator)) unwanted.push_back(step.index);
-        last = portion.last;
+// Copies portions until ranges need memory, and returns their number. Otherwise it returns 0, or the error that has ended the
+// whole batch.
+i64 copyPortions(skua_batch& b) {
+    for (b.needy.clear(); b.needy.empty();) {
+        auto unwanted = copySteps(std::exchange(b.portion.steps, {}), b.ranges);
+        if (b.portion.last) return 0;
+        if (const int failed = b.call.interrupted()) return failed;
+        if (const int failed = performInto(b.portion, b.fs, Batch::takePortion, b.batch, std::move(unwanted))) return failed;
+        for (const Step& step : b.portion.steps) {
+            if (step.at != 0 || b.ranges[step.index].buffer) continue;
+            b.ranges[step.index].result = static_cast<i64>(step.total);
+            b.needy.push_back(step.index);
+        }
     }
-    return 0;
+    return std::ssize(b.needy);
 }
 
 int failAll(std::span<skua_range> ranges, int error) {
@@ -57,23 +65,26 @@ int report(const Batch& batch, std::span<skua_range> ranges) {
     return first;
 }
 
-int readAll(skua_fs* fs, std::span<skua_range> ranges, Allocator allocator) noexcept {
-    if (!fs || !allocator.allocate) return failAll(ranges, missingArgument());
-    if (std::ranges::any_of(ranges, [](const skua_range& one) { return one.file == 0 && !one.path; }))
-        return failAll(ranges, fail(EINVAL, "a range has neither a file nor a path"));
-    const Uncancelled uncancelled;
-    std::shared_ptr<Batch> batch;
-    int failed = 0;
+i64 advance(skua_batch& b) noexcept {
+    i64 got = 0;
     try {
-        std::vector<Batch::Range> wanted;
-        wanted.reserve(ranges.size());
-        for (const skua_range& one : ranges) wanted.push_back({one.file, one.file == 0 ? one.path : "", one.offset, one.size});
-        batch = std::make_shared<Batch>(engineOf(*fs)->caller(), std::move(wanted));
-        failed = copyAll(*fs, batch, ranges, allocator);
-    } catch (const std::bad_alloc&) { failed = fail(ENOMEM, "out of memory"); }
-    if (!failed) return report(*batch, ranges);
-    if (batch) performLater(*fs, Batch::abandon, batch);
-    return failAll(ranges, failed);
+        got = copyPortions(b);
+    } catch (const std::bad_alloc&) { got = fail(ENOMEM, "out of memory"); }
+    if (got > 0) return got;
+    if (got < 0) performLater(*b.fs, Batch::abandon, b.batch);
+    b.outcome = got < 0 ? failAll(b.ranges, static_cast<int>(got)) : report(*b.batch, b.ranges);
+    return *b.outcome;
+}
+
+int readAll(skua_fs* fs, skua_range* ranges, size_t count, void (*allocate)(void*, skua_range*), void* context) noexcept {
+    const Uncancelled uncancelled;
+    skua_batch* batch = nullptr;
+    if (const int failed = skua_batch_begin(allocate ? fs : nullptr, ranges, count, &batch)) return failed;
+    i64 got = 0;
+    while ((got = advance(*batch)) > 0)
+        for (const std::size_t index : batch->needy) allocate(context, ranges + index);
+    skua_batch_end(batch);
+    return static_cast<int>(got);
 }
 
 // `context` is the list of the ranges that have got memory.
@@ -88,9 +99,40 @@ void allocateForFree(void* context, skua_range* range) {
 
 using namespace skua::api;
 
-int skua_read_many_into(skua_fs* fs, skua_range* ranges, size_t count, void (*allocate)(void*, skua_range*), void* context) {
+int skua_batch_begin(skua_fs* fs, skua_range* ranges, size_t count, skua_batch** batch) {
+    if (batch) *batch = nullptr;
     if (!ranges && count > 0) return missingArgument();
-    return readAll(fs, {ranges, count}, {allocate, context});
+    const std::span all(ranges, count);
+    if (!fs || !batch) return failAll(all, missingArgument());
+    if (std::ranges::any_of(all, [](const skua_range& one) { return one.file == 0 && !one.path; }))
+        return failAll(all, fail(EINVAL, "a range has neither a file nor a path"));
+    const Uncancelled uncancelled;
+    try {
+        std::vector<Batch::Range> wanted;
+        wanted.reserve(count);
+        for (const skua_range& one : all) wanted.push_back({one.file, one.file == 0 ? one.path : "", one.offset, one.size});
+        *batch = new skua_batch{fs, all, std::make_shared<Batch>(engineOf(*fs)->caller(), std::move(wanted))};
+        return 0;
+    } catch (const std::bad_alloc&) { return failAll(all, fail(ENOMEM, "out of memory")); }
+}
+
+int64_t skua_batch_continue(skua_batch* batch, const size_t** indexes) {
+    if (!batch || !indexes) return missingArgument();
+    if (batch->outcome) return *batch->outcome == 0 ? 0 : fail(-*batch->outcome, "the batch has failed before");
+    const Uncancelled uncancelled;
+    const int64_t got = advance(*batch);
+    *indexes = batch->needy.data();
+    return got;
+}
+
+void skua_batch_end(skua_batch* batch) {
+    const Uncancelled uncancelled;
+    if (batch && !batch->outcome) performLater(*batch->fs, Batch::abandon, batch->batch);
+    delete batch;
+}
+
+int skua_read_many_into(skua_fs* fs, skua_range* ranges, size_t count, void (*allocate)(void*, skua_range*), void* context) {
+    return readAll(fs, ranges, count, allocate, context);
 }
 
 int skua_read_many(skua_fs* fs, skua_range* ranges, size_t count) {

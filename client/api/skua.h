@@ -99,6 +99,18 @@ int skua_read_many(skua_fs* fs, struct skua_range* ranges, size_t count);
  * also those of ranges that fail later. */
 int skua_read_many_into(skua_fs* fs, struct skua_range* ranges, size_t count,
                         void (*allocate)(void* context, struct skua_range* range), void* context);
+
+/* The same in steps and without a callback, for languages whose runtime may end a thread that calls into it, as Python does at
+ * exit. The ranges must stay in place, and the connection open, until skua_batch_end(). One thread at a time may use a batch. */
+typedef struct skua_batch skua_batch;
+/* If it fails, *batch is NULL, and all ranges get the error. */
+int skua_batch_begin(skua_fs* fs, struct skua_range* ranges, size_t count, skua_batch** batch);
+/* A result greater than 0 is the number of ranges that now need memory. *indexes has their positions until the next call with
+ * this batch. Treat each as allocate() would, and call this again. Any other result is final, and is that of skua_read_many(). */
+int64_t skua_batch_continue(skua_batch* batch, const size_t** indexes);
+/* Stops a batch that is unfinished, and frees it. NULL is allowed. */
+void skua_batch_end(skua_batch* batch);
+
 /* Frees what a call has allocated for the caller. NULL is allowed. */
 void skua_free(void* memory);
 

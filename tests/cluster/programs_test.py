@@ -62,7 +62,7 @@ def the_library_exports_what_the_header_declares_and_nothing_else():
     with open(f"{ROOT}/client/api/skua.h", encoding="utf-8") as f:
         declared = set(re.findall(r"^\w[\w *]* (skua_\w+)\(", f.read(), re.M))
     exported = {line.split()[-1] for line in run("nm", "-D", "--defined-only", f"{BUILD}/libskua.so.1").stdout.decode().splitlines()}
-    later = {"skua_read_many_into": "SKUA_2"}
+    later = {"skua_read_many_into": "SKUA_2"} | {f"skua_batch_{step}": "SKUA_3" for step in ("begin", "continue", "end")}
     assert len(declared) > 30 and exported - {"SKUA_1", *later.values()} == {f"{name}@@{later.get(name, 'SKUA_1')}" for name in declared}, exported
 
 

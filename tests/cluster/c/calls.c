@@ -222,6 +222,18 @@ static void ownMemory(void) {
     TRUE(all[1].result == -ENOMEM && all[2].result == 4 && memcmp(all[2].buffer, "ello", 4) == 0 && all[3].result == 0);
     TRUE(all[4].result == -ENOENT && !all[4].buffer && all[5].result == 5 && memcmp(given, "hello", 5) == 0);
     IS(-EINVAL, skua_read_many_into(fs, all, 6, NULL, NULL));
+    for (int finishes = 0; finishes < 2; finishes++) {
+        struct skua_range two[] = {{0, at("small"), 0, 5, given, 0}, {0, at("large"), 1, SIZE_MAX, NULL, 0}};
+        skua_batch* batch;
+        const size_t* indexes;
+        IS(0, skua_batch_begin(fs, two, 2, &batch));
+        TRUE(skua_batch_continue(batch, &indexes) == 1 && indexes[0] == 1 && two[1].result == LARGE - 1);
+        two[1].buffer = back;
+        for (int i = 0; i < 2 * finishes; i++) IS(0, skua_batch_continue(batch, &indexes));
+        skua_batch_end(batch);
+    }
+    IS(0, memcmp(back, bytes + 1, LARGE - 1));
+    skua_batch_end(NULL);
 }
 
 struct meddler {
