@@ -55,6 +55,15 @@ def a_data_loader_of_pytorch_reads_in_forked_workers():
 
 
 @promise
+def no_library_of_debian_12_takes_an_open_file_for_a_local_one():
+    require_python()
+    with Cluster(disks=3, shards=2) as c:
+        run("/usr/bin/python3", "-m", "pip", "install", "--target", old := f"{c.scratch}/old", "pandas==1.5.3", "numpy==1.24.2", "pyarrow==14.0.2",
+            "fsspec==2024.12.0", timeout=600)
+        run("/usr/bin/python3", f"{ROOT}/tests/cluster/file_objects.py", env=c.env | PYTHON_ENV | {"PYTHONPATH": f"{ROOT}/client/python:{old}"})
+
+
+@promise
 def arm64_builds_and_has_the_same_codecs_checksums_and_stored_rows():
     if not shutil.which("qemu-aarch64"):
         raise Skip("qemu-user is missing; `tools/deps.sh long` installs it")

@@ -90,6 +90,62 @@ def pandas_pyarrow_and_dask_read_and_write_without_a_mount():
 
 
 @promise
+def no_library_takes_an_open_file_for_a_local_one():
+    run(sys.executable, f"{ROOT}/tests/cluster/file_objects.py", env=cluster().env | PYTHON_ENV)
+
+
+@promise
+def pyarrow_reads_a_data_set_under_the_name_that_wrote_it():
+    fs = connect()
+    import pyarrow.dataset
+    for name in ("spelt/a", "spelt/b/", "/spelt/c", "skua://spelt/d"):
+        pyarrow.dataset.write_dataset(pyarrow.table({"n": [1, 2], "m": [3, 4]}), name, format="parquet", partitioning=["n"], filesystem=fs)
+        assert pyarrow.dataset.dataset(name, filesystem=fs).count_rows() == 2
+    assert fs.find("spelt/a")[0] == fs.glob("spelt/a/*/*")[0] == "/spelt/a/1/part-0.parquet"
+
+
+@promise
+def a_listing_gives_paths_that_also_have_the_details_that_duckdb_expects():
+    fs = connect()
+    fs.pipe({"/listed/d/f": b"", "/listed/f": b"abc"})
+    fs.symlink("f", "/listed/link")
+    for path in ("/listed", "/listed/f", "/listed/link"):
+        listed, details = fs.ls(path), fs.ls(path, detail=True)
+        assert [{key: one[key] for key in info} for one, info in zip(listed, details)] == details
+        assert listed == fs.ls(path, detail=False) == [info["name"] for info in details]
+    (one,) = fs.ls("/listed/f")
+    assert (one[1:3], one.get("size"), one.get("colour"), type(pickle.loads(pickle.dumps(one)))) == ("li", 3, None, str)
+
+
+@promise
+def mv_ends_with_the_same_files_as_in_memory():
+    fs = connect()
+    import fsspec
+    for n, (source, target) in enumerate((("a/", "new/"), ("a/", "new"), ("a", "new/"), ("a", "new"), ("a/", "b/"), ("a/", "b"), ("a", "b"),
+                                          ("a/", "a/"), ("a/d/", ""), ("a/*.csv", "new"), ("a/*.csv", "b"), ("a/x.csv", "new/"))):
+        results, top = [], f"/moved/{n}/"
+        for system in (fs, fsspec.filesystem("memory")):
+            system.pipe({top + name: name.encode() for name in ("a/x.csv", "a/d/y", "b/x.csv", "b/d/z")})
+            system.mv(top + source, top + target, recursive=True)
+            results.append((system.cat(system.find(top)), system.exists(top + source)))
+        assert results[0] == results[1], (source, target, results)
+    fs.pipe(kept := {"/moved/a/b/x": b"1", "/moved/a/b/b/x": b"2"})
+    for source, target in (("/moved/a/b/", "/moved/a/"), ("/moved/a/", "/moved/a/b/")):
+        with raises(OSError, "part of itself"):
+            fs.mv(source, target)
+    assert fs.cat("/moved/a", recursive=True) == kept
+
+
+@promise
+def du_counts_links_that_lead_nowhere():
+    fs = connect()
+    fs.pipe("/used/f", b"12345")
+    fs.symlink("loop", "/used/loop")
+    fs.symlink("no", "/used/dangling")
+    assert fs.du("/used", total=False) == {"/used/f": 5, "/used/loop": 4, "/used/dangling": 2} and fs.du("used/f") == 5
+
+
+@promise
 def a_file_behaves_like_one_in_memory():
     fs, model, dice = connect(), io.BytesIO(), random.Random(2)
     with fs.open("/model", "w+b") as f:
@@ -283,6 +339,75 @@ def a_transaction_shows_its_files_only_when_it_succeeds():
 
 
 @promise
+def a_transaction_concerns_only_its_own_thread_and_hides_its_drafts():
+    fs = connect()
+    with raises(KeyError), fs.transaction:
+        fs.pipe("/own/draft", b"x")
+        for worker in (threading.Thread(target=fs.touch, args=("/own/thread",)),
+                       multiprocessing.get_context("fork").Process(target=fs.touch, args=("/own/child",))):
+            worker.start()
+            worker.join()
+        assert fs.glob("/own/*") == fs.find("/own") == fs.ls("/own") == ["/own/child", "/own/thread"]
+        raise KeyError
+    try:
+        with fs.transaction:
+            fs.pipe("/own/parent", b"x")
+            if (child := os.fork()) == 0:
+                raise SystemExit
+            os.waitpid(child, 0)
+    finally:
+        if child == 0:
+            os._exit(0)
+    assert cluster().skua("ls", "-a", "/own").stdout.split() == [b"child", b"parent", b"thread"]
+
+
+@promise
+def a_transaction_includes_inner_blocks_and_unclosed_files():
+    fs = connect()
+    with fs.transaction:
+        fs.pipe("/inner/before", b"1")
+        with fs.transaction:
+            fs.pipe("/inner/inside", b"2")
+        with raises(KeyError), fs.transaction:
+            fs.pipe("/inner/failed", b"3")
+            raise KeyError
+        unclosed = fs.open("/inner/text.gz", "w", compression="infer")
+        unclosed.write("4")
+        assert fs.ls("/inner") == []
+    assert cluster().skua("ls", "-a", "/inner").stdout.split() == [b"before", b"inside", b"text.gz"]
+    assert fs.read_text("/inner/text.gz", compression="gzip") == "4"
+
+
+@promise
+def a_failed_write_raises_its_cause_through_any_layers():
+    fs = connect()
+    fs.mkdir("/limited")
+    cluster().skua("policy", "set", "/limited", "quota=100K")
+
+    def is_refused():
+        try:
+            fs.pipe("/limited/probe", DATA[:200_000])
+        except OSError as e:
+            return e.errno == errno.EDQUOT
+        fs.rm("/limited/probe")
+    wait_for(is_refused, what="the quota")
+    cause = f"[Errno {errno.EDQUOT}]"
+    for compression, mode in [(one, "wb") for one in ("gzip", "bz2", "xz", "zip")] + [("gzip", "w"), ("gzip", "ab"), (None, "w"), (None, "ab")]:
+        with raises(OSError, cause), fs.open(f"/limited/{compression}-{mode}", mode, compression=compression) as f:
+            f.write(DATA[:200_000] if "b" in mode else DATA[:200_000].hex())
+    for catching in (contextlib.nullcontext(), contextlib.suppress(OSError)):
+        with raises(OSError, cause), fs.transaction:
+            fs.pipe("/unlimited", b"x")
+            with catching:
+                fs.pipe("/limited/draft", DATA[:200_000])
+        assert not fs.exists("/unlimited")
+    fs.pipe("/unlimited", b"kept")
+    with raises(ValueError):
+        fs.open("/unlimited", "wb", compression="gzap")
+    assert fs.cat("/unlimited") == b"kept"
+
+
+@promise
 def attributes_versions_and_snapshots_are_those_of_the_command_line():
     fs = connect()
     fs.pipe("/past/f", b"one")
@@ -293,6 +418,7 @@ def attributes_versions_and_snapshots_are_those_of_the_command_line():
     assert [one.name for one in fs.snapshots()] == ["v1"] and fs.cat(["/past/.snapshots/v1/f", "/past/f"]) == {
         "/past/.snapshots/v1/f": b"one", "/past/f": b"second"}
     assert fs.ls("/past/.snapshots/v1") == ["/past/.snapshots/v1/f"]
+    assert fs.ukey("/past/.snapshots/v1/f") == connect(timeout=201).ukey("/past/.snapshots/v1/f")     # another connection
     (version,) = fs.versions("/past/f")
     fs.undelete("/past/f", version.number)
     assert version.size == 3 and cluster().skua("cat", "/past/f").stdout == b"one"
@@ -373,6 +499,23 @@ def the_interpreter_does_not_end_under_a_thread_that_closes_its_file_late_as_pya
         has_read.wait()
         ended = time.monotonic()"""
     assert run(sys.executable, "-c", script, env=cluster().env | PYTHON_ENV).stdout == b"True\n"
+
+
+@promise
+def daemon_threads_that_read_do_not_abort_the_exit():
+    connect().pipe("/prefetched", b"x")
+    script = """if True:
+        import skuafs, threading, time
+        class Last:
+            def __del__(self, sleep=time.sleep):    # The threads get their answers while the interpreter ends.
+                sleep(0.2)
+        fs, last, busy = skuafs.SkuaFileSystem(), Last(), threading.Semaphore(0)
+        code = "while True: fs.cat_ranges(['/prefetched'] * 200, 0, 1); busy.release()"
+        for _ in range(8):
+            threading.Thread(target=exec, args=(code, {"fs": fs, "busy": busy}), daemon=True).start()
+        for _ in range(16):
+            busy.acquire()"""
+    assert run(sys.executable, "-c", script, env=cluster().env | PYTHON_ENV).stderr == b""
 
 
 @promise
@@ -494,6 +637,44 @@ def ctrl_c_ends_any_wait_and_other_signals_do_not():
         finally:
             watchdog.cancel()
             python.kill()
+
+
+@promise
+def one_ctrl_c_ends_a_loop_that_writes_while_the_servers_are_away():
+    c = cluster()
+    start = """if True:
+        import signal, skuafs
+        fs, data = skuafs.SkuaFileSystem(), bytes(300_000)
+        def write(*files, data=data):
+            print(flush=True)
+            input()
+            signal.signal(signal.SIGALRM, signal.default_int_handler)
+            signal.setitimer(signal.ITIMER_REAL, 0.5)
+            while True:
+                for f in files:
+                    f.write(data)
+                files[0].sync() if hasattr(files[0], "sync") else signal.pause()\n"""
+    loops = ('with fs.open("/ctrl-c/a", "wb") as a, fs.open("/ctrl-c/b", "ab") as b: write(a, b)',
+             'with fs.open("/ctrl-c/text", "w", compression="gzip") as f: write(f, data="text")',
+             'with fs.transaction, fs.open("/ctrl-c/draft", "wb") as f: write(f)',
+             'write(fs.open("/ctrl-c/unclosed", "wb"), fs.open("/ctrl-c/too", "wb"))')
+    with contextlib.ExitStack() as stack:
+        programs = [stack.enter_context(subprocess.Popen([sys.executable, "-c", start + loop], env=c.env | PYTHON_ENV, stdin=-1, stdout=-1, stderr=-1))
+                    for loop in loops]
+        for python in programs:
+            stack.callback(python.kill)
+            assert python.stdout.readline() == b"\n"
+        with stopped("shard-0", "blocks-0", "blocks-1", "blocks-2"):
+            for python in programs:
+                os.write(python.stdin.fileno(), b"\n")
+            for python in programs:
+                said = python.communicate(timeout=limit(10))[1]
+                assert python.returncode == -signal.SIGINT and b"may be lost" in said, said
+    fs = connect()
+    with raises(KeyboardInterrupt), fs.open("/ctrl-c/log", "w") as f:     # Servers that answer get everything.
+        f.write("kept")
+        raise KeyboardInterrupt
+    assert fs.cat("/ctrl-c/log") == b"kept"
 
 
 @promise

@@ -5,10 +5,12 @@ import atexit
 import contextlib
 import ctypes
 import errno
+import math
 import mmap
 import os
+import sys
 import threading
-import types
+import time
 import weakref
 from collections.abc import Generator, Iterator
 from ctypes import POINTER, c_char, c_char_p, c_int, c_int64, c_size_t, c_ssize_t, c_uint32, c_uint64, c_void_p
@@ -17,6 +19,7 @@ from typing import Any
 NOFOLLOW = 1
 UNLOCK, SHARED, EXCLUSIVE, WAIT = 0, 1, 2, 4
 TO_THE_END = 2**63 - 1
+_SECONDS_AFTER_CTRL_C = 2
 _HUGE_PAGE, _MADV_HUGEPAGE, _MADV_POPULATE_WRITE = 2 << 20, 14, 23
 
 
@@ -55,7 +58,6 @@ class _View(ctypes.Structure):
 
 
 _GiveUp = ctypes.CFUNCTYPE(c_int, c_void_p)
-_Allocate = ctypes.CFUNCTYPE(None, ctypes.py_object, c_void_p)
 _path, _file = c_char_p, c_int64
 # The result, and the arguments after the connection.
 _CALLS: dict[str, tuple[Any, ...]] = {
@@ -66,7 +68,7 @@ _CALLS: dict[str, tuple[Any, ...]] = {
     "write": (c_int64, _file, c_void_p, c_size_t, c_uint64),
     "truncate": (c_int, _file, c_uint64),
     "sync": (c_int, _file),
-    "read_many_into": (c_int, POINTER(Range), c_size_t, _Allocate, ctypes.py_object),
+    "batch_begin": (c_int, POINTER(Range), c_size_t, POINTER(c_void_p)),
     "lock": (c_int, _file, c_int),
     "stat": (c_int, _path, c_int, POINTER(Stat)),
     "fstat": (c_int, _file, POINTER(Stat)),
@@ -105,6 +107,8 @@ _calls = {name: _declare(_skua, f"skua_{name}", result, c_void_p, *rest) for nam
 _connect = _declare(_skua, "skua_connect", c_int, c_char_p, c_char_p, POINTER(c_void_p))
 _message = _declare(_skua, "skua_error", c_char_p)
 _on_wait = _declare(_skua, "skua_on_wait", None, _GiveUp, c_void_p)
+_continue_batch = _declare(_skua, "skua_batch_continue", c_int64, c_void_p, POINTER(POINTER(c_size_t)))
+_end_batch = _declare(_skua, "skua_batch_end", None, c_void_p)
 _get_buffer = _declare(ctypes.pythonapi, "PyObject_GetBuffer", c_int, ctypes.py_object, POINTER(_View), c_int)
 _release_buffer = _declare(ctypes.pythonapi, "PyBuffer_Release", None, POINTER(_View))
 _new_bytes = _declare(ctypes.pythonapi, "PyBytes_FromStringAndSize", ctypes.py_object, c_void_p, c_ssize_t)
@@ -153,14 +157,20 @@ class _Signals:
     def __init__(self) -> None:
         self.raised: list[BaseException] = []
         self._watching = threading.local()
-        self._ended = False
+        self._ended = self.ended_by_ctrl_c = False
+        self._deadline = math.inf
         self._callbacks: list[Any] = []  # A call that is waiting may still use an earlier one.
         atexit.register(self._end)
 
     def _end(self) -> None:
         """The interpreter may destroy the generator before it closes the last files."""
         self._ended = True
+        self.ended_by_ctrl_c = isinstance(getattr(sys, "last_value", None), KeyboardInterrupt) and not hasattr(sys, "ps1")
+        self._disarm()
+
+    def _disarm(self) -> None:
         _on_wait(_GiveUp(0), None)
+        self._watching.watch = None
 
     # Handlers run as soon as any Python code does. Unlike a function, a generator resumes inside its `try`.
     def _watch(self) -> Generator[int, object, None]:
@@ -168,14 +178,14 @@ class _Signals:
             try:
                 yield len(self.raised)
                 while True:
-                    yield len(self.raised)
+                    yield len(self.raised) or time.monotonic() > self._deadline
             except GeneratorExit:
                 return
             except BaseException as e:
                 self.raised.append(e)
 
     def arm(self) -> None:
-        if self._ended or threading.current_thread() is not threading.main_thread():
+        if (self._ended and self._deadline == math.inf) or threading.current_thread() is not threading.main_thread():
             return
         self.raised.clear()
         watch = getattr(self._watching, "watch", None)
@@ -185,8 +195,35 @@ class _Signals:
             self._callbacks.append(_GiveUp(watch.send))
             _on_wait(self._callbacks[-1], None)
 
+    @contextlib.contextmanager
+    def hurry(self, interrupt: KeyboardInterrupt) -> Iterator[None]:
+        """A wait in this block soon raises `interrupt` again. Once that has happened, later blocks do not wait at all."""
+        self._deadline = time.monotonic() + (0 if hasattr(interrupt, "skua_gave_up") else _SECONDS_AFTER_CTRL_C)
+        try:
+            yield
+        except InterruptedError:
+            vars(interrupt)["skua_gave_up"] = True
+            raise interrupt from None
+        finally:
+            self._deadline = math.inf
+            if self._ended:
+                self._disarm()
+
 
 _signals = _Signals()
+_at_exit = KeyboardInterrupt()
+hurry = _signals.hurry
+
+
+def ctrl_c(interrupted: bool) -> KeyboardInterrupt | None:
+    """The Ctrl-C that this thread cleans up after, if it concerns the caller. That is so if the caller was `interrupted`, or if
+    Ctrl-C has ended the program. A handler that saves its state to another file must be able to wait as long as that takes."""
+    if sys.is_finalizing():
+        return _at_exit if interrupted or _signals.ended_by_ctrl_c else None
+    handled = sys.exc_info()[1] if interrupted and threading.current_thread() is threading.main_thread() else None
+    while handled is not None and not isinstance(handled, KeyboardInterrupt):
+        handled = handled.__context__
+    return handled
 
 
 def error(result: int, path: str | None = None, message: str | None = None) -> BaseException:
@@ -221,36 +258,21 @@ class Connection:
 
     def read_many(self, ranges: ctypes.Array[Range]) -> tuple[BaseException | None, list[bytes]]:
         """The error of the first range that has failed, and the bytes of those that have not."""
-        results = [b""] * len(ranges)
-        raised = _signals.raised if threading.current_thread() is threading.main_thread() else []
-        allocator = _allocate_bytes(ranges, results, raised)
-        next(allocator)
+        # The library must not call back for memory. At exit, Python would end a daemon thread inside that call, which aborts.
+        results, batch, needy = [b""] * len(ranges), c_void_p(), POINTER(c_size_t)()
         try:
-            outcome = self.attempt("read_many_into", ranges, len(ranges), _resume, allocator)
-            if raised:
-                raise raised.pop()
+            if (outcome := self.attempt("batch_begin", ranges, len(ranges), batch)) == 0:
+                while (outcome := _continue_batch(batch, needy)) > 0:
+                    for index in needy[:outcome]:
+                        results[index], ranges[index].buffer = blank_bytes(ranges[index].result)
             failure = error(outcome) if outcome < 0 else None
         finally:
-            allocator.close()
+            _end_batch(batch)
+        if failure is not None and outcome == -errno.EINTR:
+            raise failure
         return failure, [data[:max(0, one.result)] for data, one in zip(results, ranges)]
 
 
-# The library resumes the generator for each range. As in _Signals, a function could lose the exception of a signal handler.
-def _allocate_bytes(ranges: ctypes.Array[Range], results: list[bytes], raised: list[BaseException]) -> Generator[None, int, None]:
-    first, step = ctypes.addressof(ranges), ctypes.sizeof(Range)
-    try:
-        while True:
-            index = ((yield) - first) // step
-            results[index], ranges[index].buffer = blank_bytes(ranges[index].result)
-    except GeneratorExit:
-        return
-    except BaseException as e:
-        raised.append(e)
-    while True:
-        yield
-
-
-_resume = _Allocate(types.GeneratorType.send)
 _connections: weakref.WeakValueDictionary[object, Connection] = weakref.WeakValueDictionary()
 
 

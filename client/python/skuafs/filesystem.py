@@ -12,17 +12,21 @@ import os
 import posixpath
 import shutil
 import stat
+import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime, timezone
 from typing import Any, NamedTuple, TypeVar, Union, cast
 
 from fsspec import AbstractFileSystem  # type: ignore[import]
+from fsspec.compression import compr  # type: ignore[import]
+from fsspec.core import get_compression  # type: ignore[import]
 from fsspec.utils import stringify_path  # type: ignore[import]
 
 from . import _library
 from ._library import NOFOLLOW, TO_THE_END, Entry, Range, Stat, Time
-from .files import CachedFile, RawFile, SkuaFile, open_file
+from .files import CachedFile, RawFile, SkuaFile, flags_of
+from .transactions import Transaction, draft_for, is_draft
 
 Path = Union[str, "os.PathLike[str]"]
 T = TypeVar("T")
@@ -73,6 +77,30 @@ def _described(path: str, attributes: Stat) -> Info:
             "ctime": float(attributes.ctime)}
 
 
+class _Listed(str):
+    """A path from ls(). Callers that expect fsspec's default, such as DuckDB, can also look up the keys of info() in it."""
+    __slots__ = ("_attributes", "_fs")
+    _attributes: bytes
+    _fs: SkuaFileSystem
+
+    def __new__(cls, fs: SkuaFileSystem, path: str, attributes: Stat) -> _Listed:
+        listed = super().__new__(cls, path)
+        listed._fs, listed._attributes = fs, bytes(attributes)
+        return listed
+
+    def _details(self) -> Info:
+        return self._fs._info(str(self), Stat.from_buffer_copy(self._attributes))
+
+    def __getitem__(self, key: Any) -> Any:
+        return self._details()[key] if isinstance(key, str) else super().__getitem__(key)
+
+    def get(self, key: str, default: Any = None) -> Any:
+        return self._details().get(key, default)
+
+    def __reduce_ex__(self, protocol: object) -> tuple[Any, ...]:
+        return str, (str(self),)
+
+
 class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
     """A SkuaFS cluster. Any number of threads may use it, it survives fork, and it can be pickled.
 
@@ -87,7 +115,7 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if unknown := set(options) - {"use_listings_cache", "listings_expiry_time", "max_paths", "asynchronous", "loop"}:
             raise TypeError(f"SkuaFileSystem has no option {min(unknown)!r}; it has config, timeout and auto_mkdir")
         super().__init__()
-        self.auto_mkdir = auto_mkdir
+        self.auto_mkdir, self._threads = auto_mkdir, threading.local()
         self._connection = _library.shared_connection(None if config is None else os.path.expanduser(config), timeout)
         self._call = self._connection.call
 
@@ -96,6 +124,29 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         if isinstance(path, list):
             return [cls._strip_protocol(one) for one in path]
         return "/" + stringify_path(path).removeprefix("skua:").strip("/")
+
+    # --- transactions ---
+
+    @property
+    def transaction(self) -> Transaction:
+        """The files that this thread opens for writing in `with fs.transaction:` get their names when the block succeeds."""
+        own: Transaction | None = getattr(self._threads, "transaction", None)
+        if own is None or own.pid != os.getpid():
+            own = self._threads.transaction = Transaction()
+        return own
+
+    # fsspec reads this, and sets it only in its constructor and in the code that Transaction replaces.
+    _intrans = property(operator.attrgetter("transaction.active"), lambda self, value: None)
+
+    def start_transaction(self) -> Transaction:
+        self.transaction.start()
+        return self.transaction
+
+    def end_transaction(self) -> None:
+        self.transaction.complete()
+
+    def invalidate_cache(self, path: Path | None = None) -> None:
+        """There is no cache of listings."""
 
     # --- names ---
 
@@ -154,15 +205,32 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
         finally:
             self._call("close", directory, path=path)
 
-    def ls(self, path: Path, detail: bool = False, **kwargs: Any) -> list[Any]:
+    def ls(self, path: Path, detail: bool | None = None, **kwargs: Any) -> list[Any]:
+        """By default, the results are paths in which the keys of info() can be looked up, too. Drafts are left out."""
         name: str = self._strip_protocol(path)
+
+        def shown(child: str, attributes: Stat) -> Any:
+            return _Listed(self, child, attributes) if detail is None else self._info(child, attributes) if detail else child
         try:
-            if not detail:
-                return sorted(child for child, _ in self._entries(name))
-            return sorted((self._info(*entry) for entry in self._entries(name)), key=operator.itemgetter("name"))
+            found = [shown(*entry) for entry in self._entries(name) if not is_draft(entry[0])]
         except NotADirectoryError:
-            info = self.info(name)
-            return [info if detail else name]
+            return [shown(name, self._stat(name, NOFOLLOW))]
+        return sorted(found, key=operator.itemgetter("name") if detail else None)
+
+    def find(self, path: Path, maxdepth: int | None = None, withdirs: bool = False, detail: bool = False, **kwargs: Any) -> Any:
+        """With both `withdirs` and `detail`, the keys begin as `path` does: with a slash, with skua:// or with neither. pyarrow
+        asks in this way, and refuses other results."""
+        found = super().find(path, maxdepth, withdirs, detail, **kwargs)
+        given, top = stringify_path(path).rstrip("/"), self._strip_protocol(path)
+        if withdirs and detail and top != "/":
+            return {given + name.removeprefix(top): info for name, info in found.items()}
+        return found
+
+    def du(self, path: Path, total: bool = True, maxdepth: int | None = None, withdirs: bool = False, **kwargs: Any) -> Any:
+        """The sizes are those of ls(), so a link that leads nowhere is no error."""
+        found = self.find(self._strip_protocol(path), maxdepth, withdirs, True, **kwargs)
+        sizes = {name: (info or self.info(name))["size"] for name, info in found.items()}
+        return sum(sizes.values()) if total else sizes
 
     def walk(self, path: Path, maxdepth: int | None = None, topdown: bool = True, on_error: Any = None, **kwargs: Any) -> Iterator[Any]:
         """By default it passes over directories that are gone, and raises other errors: a data set must not silently shrink."""
@@ -232,23 +300,45 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
             self.rmdir(path)
 
     def mv(self, path1: Any, path2: Any, recursive: bool = False, maxdepth: int | None = None, **kwargs: Any) -> None:
-        """Renames, as the command `mv` does: into `path2` if that is a directory or ends with a slash."""
+        """Renames to `path2`, or into it if it is a directory or ends with a slash, or if `path1` is a pattern. As in cp(), a
+        directory with a slash at its end means its contents: they join those of `path2`, and the directory goes."""
         if maxdepth is not None:
             raise ValueError("mv renames whole directories, so it has no maxdepth")
+        emptied: list[str] = []
         if isinstance(path1, list) and isinstance(path2, list):
             if len(path1) != len(path2):
                 raise ValueError("the two lists of paths differ in length")
             moves = list(zip(self._strip_protocol(path1), self._strip_protocol(path2)))
         else:
             sources, target = self._matches(path1), self._strip_protocol(path2)
-            into = sources != [target] and (len(sources) > 1 or stringify_path(path2).endswith("/") or self.isdir(target))
-            moves = [(source, posixpath.join(target, posixpath.basename(source)) if into else target) for source in sources]
+            pattern = not set(sources) <= set(self._strip_protocol(path1 if isinstance(path1, list) else [path1]))
+            if not pattern and isinstance(path1, str) and path1.endswith("/") and stat.S_ISDIR(self._stat(sources[0], NOFOLLOW).mode):
+                moves = list(self._merge(sources[0], target, emptied))
+            else:
+                into = sources != [target] and (pattern or len(sources) > 1 or stringify_path(path2).endswith("/") or self.isdir(target))
+                moves = [(source, posixpath.join(target, posixpath.basename(source)) if into else target) for source in sources]
         for target, count in collections.Counter(target for _, target in moves).most_common(1):
             if count > 1:
                 raise FileExistsError(errno.EEXIST, f"{count} files would get this name, so none was moved", target)
         for source, target in moves:
             self._stat(source, NOFOLLOW)
             self._with_parents(target, self.auto_mkdir, functools.partial(self._call, "rename", source, target, 0))
+        for directory in emptied:
+            self.rmdir(directory)
+
+    def _merge(self, source: str, target: str, emptied: list[str], entered: tuple[int, ...] = ()) -> Iterator[tuple[str, str]]:
+        """The renames that bring the contents of a directory to `target`. `emptied` gets the directories that remain."""
+        there, own = self._stat_if_there(target), self._stat(source).inode
+        if there is None or not stat.S_ISDIR(there.mode):
+            yield source, target
+        elif there.inode != own or entered:
+            entered += (own,)
+            if there.inode in entered or target.startswith(source.rstrip("/") + "/"):
+                raise OSError(errno.EINVAL, "a directory cannot be merged with a part of itself, so nothing was moved", target)
+            for child, is_directory in [(name, stat.S_ISDIR(one.mode)) for name, one in self._entries(source)]:
+                new = posixpath.join(target, posixpath.basename(child))
+                yield from self._merge(child, new, emptied, entered) if is_directory else [(child, new)]
+            emptied.append(source)
 
     def symlink(self, target: str, path: Path) -> None:
         self._call("symlink", target, self._strip_protocol(path))
@@ -290,17 +380,30 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     # --- bytes ---
 
+    def open(self, path: Path, mode: str = "rb", block_size: int | None = None, cache_options: Any = None, compression: str | None = None,
+             **kwargs: Any) -> Any:
+        """As in fsspec. With any compression and in text mode, closing the result stores the file, or raises the reason."""
+        if "r" in mode and ("+" not in mode or compression):
+            return super().open(path, mode, block_size, cache_options, compression, **kwargs)
+        compression = get_compression(self._strip_protocol(path), compression)  # A wrong name must not empty the file.
+        text_options = None
+        if "b" not in mode:
+            text_options = {key: kwargs.pop(key) for key in ("encoding", "errors", "newline") if key in kwargs}
+            mode = mode.replace("t", "") + "b"
+        return super().open(path, mode, block_size, cache_options, **kwargs)._wrapped(compression and compr[compression], text_options)
+
     def _open(self, path: str, mode: str = "rb", block_size: int | None = None, autocommit: bool = True, cache_options: Any = None,
               cache_type: str | None = None, **kwargs: Any) -> SkuaFile | CachedFile:
         if cache_type and mode == "rb":
             raw = RawFile(self._connection, path, os.O_RDONLY)
             return CachedFile(self, raw, block_size=block_size, cache_type=cache_type, cache_options=cache_options)
-        draft = None
+        written = path
         if not autocommit and mode != "rb":
             if mode[0] not in "wx":
                 raise ValueError("a transaction can only write whole files")
-            draft = posixpath.join(posixpath.dirname(path), f".skua-{os.urandom(8).hex()}")
-        return self._with_parents(path, self.auto_mkdir and "r" not in mode, lambda: open_file(self, self._connection, path, mode, draft))
+            written = draft_for(path)
+        raw = self._with_parents(path, self.auto_mkdir and "r" not in mode, lambda: RawFile(self._connection, written, flags_of(mode)))
+        return SkuaFile(self, raw, path, mode)
 
     def cp_file(self, path1: Path, path2: Path, **kwargs: Any) -> None:
         source = self._stat(self._strip_protocol(path1))
