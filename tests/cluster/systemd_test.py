@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The package's services under a real systemd, which systemd-nspawn boots in a container. As root."""
+"""The services of the package and of the archive under a real systemd, which systemd-nspawn boots in a container. As root."""
 import contextlib, functools, os, re, shutil, signal, subprocess, sys, tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -142,6 +142,22 @@ def servers_start_at_boot_and_again_after_a_crash():
     machine.sh("systemctl stop skua.target")
     running = "systemctl list-units --state=active --plain --no-legend 'skua-*'"
     assert machine.sh(running) == "", machine.sh(running)
+
+
+@promise
+def the_archive_brings_the_same_services():
+    with Booted() as machine:
+        run(f"{ROOT}/tools/package/dist.sh", BUILD, "0.1.0", f"{machine.scratch}/root/opt")
+        machine.sh("cd /opt; tar xf skua-*.tar.gz; mv skua-*/ skua")
+        assert "Debian package" in machine.sh("/opt/skua/sbin/skua-services add 2>&1", check=False)
+        machine.sh("""apt-get purge -y skua; userdel skua; rm -rf /var/lib/skua
+                      /opt/skua/sbin/skua-services add; /opt/skua/sbin/skua-services add; ln -s /usr/local/bin/skua /usr/bin/
+                      skua setup --address 127.0.0.1 --metadata 127.0.0.1 --yes /data/disk0 /data/disk1
+                      echo kept | skua put /file; /sbin/mount.fuse.skua --version""")
+        restart(machine)
+        assert machine.sh("systemctl is-active umount-skua; stat -c %U /proc/$(systemctl show -P MainPID skua-shard)") == "active\nskua\n"
+        machine.sh("/opt/skua/sbin/skua-services remove; ls /etc/skua/cluster.key")
+        assert machine.sh("find /etc/systemd /usr/sbin /usr/local -name '*skua*' ! -type d; grep -sl ^skua /proc/*/comm || true") == ""
 
 
 try:
