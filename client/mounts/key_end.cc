@@ -50,8 +50,9 @@ std::string KeyEnd::text(Wall now) const {
             "The key '{0}' was rotated, and the version here expires in {1}. Replace its file by the one that "
             "`skua admin key show {0}` prints.",
             name, left);
-    return fmt::format("The key '{0}' expires in {1}. `skua admin key extend {0} --expires 90d` keeps its clients working.", name,
-                       left);
+    return fmt::format(
+        "The key '{0}' expires in {1}. Replace its file by the one that `skua admin key rotate {0} --expires 90d` prints.", name,
+        left);
 }
 
 std::optional<KeyEnd> endOf(const net::KeyRow& key, u32 version) {

@@ -59,14 +59,10 @@ def a_key_expires():
         wait_for(lambda: keys_of(c)["guest"]["state"] == "expired", 30, "the expiry")
         wait_for(lambda: b"expired" in guest.skua("ls", "/", check=False).stderr, 10, "the refusal")
         staff.skua("ls", "/")
-        c.skua("admin", "key", "extend", "guest", "--expires", "never")
-        wait_for(lambda: guest.skua("ls", "/", check=False).returncode == 0, 10, "the old file to work again")
-        c.skua("admin", "key", "revoke", "guest")
-        assert "revoked" in refusal(c, "admin", "key", "extend", "guest", "--expires", "1d")
 
 
 @promise
-def status_metrics_and_the_mount_warn_of_a_key_until_it_is_extended():
+def status_metrics_and_the_mount_warn_of_a_key_until_it_is_renewed():
     with Cluster(disks=1, shards=1) as c:
         guest, staff = with_key(c, "guest", "--expires", "3d"), with_key(c, "staff", "--expires", "90d", "--rights", "all")
         warning = "The key 'guest' expires in 2 days"
@@ -78,11 +74,10 @@ def status_metrics_and_the_mount_warn_of_a_key_until_it_is_extended():
         wait_for(lambda: warning in mount_logs(c), 10, "a line in the mount's log")
         with open(f"{point}/f", "wb", buffering=0) as opened:
             opened.write(b"kept")
-            c.skua("admin", "key", "extend", "guest", "--expires", "30d")
+            rotate(c, guest, "guest", "--expires", "30d")
         assert guest.skua("cat", "/f").stdout == b"kept" and c.status()["expiring_keys"] == []
         c.skua("admin", "key", "rotate", "staff")
         assert "'staff' was rotated, and the version here expires in 23 hours" in staff.status_text()
-        assert "--force" in refusal(c, "admin", "key", "extend", "staff", "--expires", "1d")
 
 
 @promise

@@ -1,4 +1,4 @@
-// admin key add, show, rotate, extend, revoke and resume.
+// admin key add, show, rotate, revoke and resume.
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -11,8 +11,6 @@
 namespace skua::cli {
 
 namespace {
-
-constexpr const char* kEndsPrevious = "Also if that ends the version before the last rotation, which still works";
 
 struct KeyOptions {
     std::string name, volume, squash, expires, keep = "1d", output;
@@ -138,60 +136,18 @@ Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Flags& flags) 
     return rotate;
 }
 
-Result<> checkNoPreviousVersion(const net::KeyRow& key) {
-    if (key.previous == 0 || key.ended()) return Ok{};
-    return Error(Code::Conflict, fmt::format("the version before the last rotation works until {}, and would end now; "
-                                             "`skua admin key show {}` prints the newest one, or use --force",
-                                             humanTime(key.previous_until), key.name()));
-}
-
 Task<Result<>> rotateKey(KeyWork& work, KeyOptions o, registry::RotateKey request) {
     CO_TRY_OK(checkOutput(o.output, request.name));
     CO_TRY(const net::KeyRow key, admin::keyNamed(work.list, request.name));
-    if (request.keep_ns != 0 && !o.force) CO_TRY_OK(checkNoPreviousVersion(key));
+    if (key.previous != 0 && !key.ended() && request.keep_ns != 0 && !o.force)
+        co_return Error(Code::Conflict, fmt::format("the version before the last rotation works until {}, and would end now; "
+                                                    "`skua admin key show {}` prints the newest one, or use --force",
+                                                    humanTime(key.previous_until), request.name));
     request.secret = admin::newSecret(work.keys);
     CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
     CO_TRY_OK(co_await announce(work, changed, o.output));
     if (request.keep_ns != 0) co_return Ok{};
     co_return co_await confirmAtServers(work, changed.version, "the old version of the key has ended");
-}
-
-// The registry changes the end of a key only together with its version. So the key gets another version for a moment, and then
-// its own again. Its own version works in between, unless it has expired.
-Task<Result<>> extendKey(KeyWork& work, KeyOptions o, u64 lives_ns) {
-    const std::string& name = o.name;
-    CO_TRY(const net::KeyRow key, admin::keyNamed(work.list, name));
-    if (key.state == net::KeyState::kRevoked)
-        co_return Error(Code::Conflict, "the key '" + name + "' is revoked; `skua admin key add` makes a new one");
-    const bool expired = key.state == net::KeyState::kExpired;
-    if (key.generation < work.keys.inUse().number())
-        co_return Error(Code::Conflict,
-                        fmt::format("the key '{0}' comes from an earlier cluster key, so its clients need a new file; "
-                                    "`skua admin key {1} {0} --expires TIME` makes one",
-                                    name, expired ? "add" : "rotate"));
-    if (!o.force) CO_TRY_OK(checkNoPreviousVersion(key));
-    const registry::NewSecret other = admin::newSecret(work.keys);
-    if (expired) {
-        const registry::AddKey add{key.limits, other, lives_ns, key.clear, key.of_setup};
-        CO_TRY_OK(co_await admin::changeKeys(work.client, add));
-    } else {
-        const registry::RotateKey away{name, other, lives_ns == 0 ? ~u64{0} : lives_ns, lives_ns};
-        CO_TRY(const registry::ChangedKey between, co_await admin::changeKeys(work.client, away));
-        if (between.key.previous != key.version) // its old version must not come back
-            co_return Error(Code::Conflict,
-                            fmt::format("the key '{0}' was rotated meanwhile; `skua admin key show {0}` prints it", name));
-    }
-    const registry::RotateKey back{name, {key.version, key.generation}, 0, std::nullopt};
-    const auto changed = co_await admin::changeKeys(work.client, back);
-    if (!changed)
-        co_return Error(changed.code(),
-                        fmt::format("{}; the key's clients may need the file that `skua admin key show {}` prints",
-                                    told(changed.error()), name));
-    const net::AskAboutKeys ask{changed->version};
-    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
-    const Wall end = changed->key.expires;
-    print(fmt::format("the key '{}' {}\n", name, end == Wall{} ? "never expires" : "expires at " + humanTime(end)));
-    co_return Ok{};
 }
 
 Task<Result<>> revokeKey(KeyWork& work, std::string name) {
@@ -250,22 +206,8 @@ void addKeyRotate(Commands& all) {
     nameAndOutput(f, *o);
     f.option("--keep", o->keep, "The present version works for this time; 0: it ends at once");
     f.option("--expires", o->expires, "The key ends after this time from now, or `never` (default: as before)");
-    f.flag("--force", o->force, kEndsPrevious);
+    f.flag("--force", o->force, "Also if that ends the version before the last rotation, which still works");
     f.note("A running mount reads its key file again when the old version ends, so replace that file before.");
-}
-
-void addKeyExtend(Commands& all) {
-    auto o = std::make_shared<KeyOptions>();
-    Flags& f = all.add("admin key extend", "Changes when a key expires, also after it has; its clients keep their files",
-                       "skua admin key extend lab-1 --expires 90d", [&all, o] {
-                           const auto lives_ns = lifeOf(o->expires);
-                           if (!lives_ns) return usage(lives_ns.error().detail);
-                           return withKeyList(all.settings, [&](KeyWork& work) { return extendKey(work, *o, *lives_ns); });
-                       });
-    f.positional("NAME", o->name, "Name of the key");
-    f.option("--expires", o->expires, "The key ends after this time from now, or `never`");
-    f.require("--expires");
-    f.flag("--force", o->force, kEndsPrevious);
 }
 
 } // namespace
@@ -282,7 +224,6 @@ void addAdminKey(Commands& all) {
     nameAndOutput(show, *o);
     show.flag("--s3", o->s3, "Print the key's variables for S3 clients instead");
     addKeyRotate(all);
-    addKeyExtend(all);
     Flags& revoke =
         all.add("admin key revoke", "Ends a key, and closes its connections", "skua admin key revoke lab-1",
                 [&all, o] { return withKeyList(all.settings, [&](KeyWork& work) { return revokeKey(work, o->name); }); });
