@@ -7,7 +7,7 @@ namespace skua::shard {
 
 namespace {
 
-constexpr std::size_t kPatrolled = 2'048;        // spans in one step
+constexpr std::size_t kPatrolled = 512;          // spans in one step
 constexpr u64 kPatrolGapNs = 450 * kMillisecond; // the host calls an idle leader every 500 ms
 
 } // namespace

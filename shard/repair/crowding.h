@@ -45,8 +45,8 @@ public:
     void patrol(const store::Reader& rows, const Disks& disks, Age now);
     const std::set<BlockServiceId>& suspects() const { return suspects_; }
 
-    // Between these two calls, see() must get all spans of the disks that were suspects at the first one.
-    void surveyBegins() { unconfirmed_ = suspects_; }
+    // Between these two calls, see() must get all spans of these disks.
+    void surveyBegins(const std::set<BlockServiceId>& disks) { unconfirmed_ = disks; }
     void surveyEnds();
 
 private:

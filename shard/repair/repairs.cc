@@ -108,7 +108,8 @@ bool hasTaker(const SpanRecord& span, const Disks& disks) {
 // --- the search -----------------------------------------------------------------------------------------------
 
 void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now) {
-    if (changes_ != disks.changes()) {
+    const bool changed = changes_ != disks.changes();
+    if (changed) {
         queue_.clear();
         passed_.clear();
         overdue_.clear();
@@ -116,9 +117,12 @@ void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now
     }
     if (hasNewSuspects()) complete_ = false;
     changes_ = disks.changes();
-    services_ = crowding_.suspects();
-    crowding_.surveyBegins();
+    services_.clear();
     for (const BlockServiceId service : awayServicesIn<OnServices>(rows, disks)) services_.insert(service);
+    // Spans that have just lost blocks must not wait for the many sound ones on suspects. Those get the next survey.
+    const bool with_suspects = !changed || services_.empty();
+    if (with_suspects) services_.insert(crowding_.suspects().begin(), crowding_.suspects().end());
+    crowding_.surveyBegins(services_);
     surveying_ = true;
     began_ = now;
     content_ = {};
@@ -133,7 +137,7 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
     step_ = std::clamp(hurries ? step_ + kMorePerLook : step_ / 2, kLeastPerLook, kMostPerLook);
     looked_ = now;
     crowding_.follow(disks);
-    crowding_.patrol(rows, disks, now);
+    if (!surveying_) crowding_.patrol(rows, disks, now);
     // Another disk has died, perhaps: what has lost most comes first. Disks that come and go must not keep it from its end.
     const bool changed = changes_ != disks.changes();
     if (surveying_ && changed && now.value >= began_.value + kLongestRestNs) surveying_ = false;

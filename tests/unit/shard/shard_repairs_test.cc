@@ -507,7 +507,7 @@ TEST(Crowding, ANewProcessFindsServersThatHaveChangedTheirDomainByPatrolOrFsck) 
         EXPECT_TRUE(w.progress().complete) << "and nothing waits for it";
         if (by_fsck) EXPECT_EQ(w.fsck().size(), 1);
         else
-            for (int second = 0; second < 3; second++) w.lead();
+            for (int second = 0; second < 14; second++) w.lead();
         EXPECT_EQ(w.endangered(), 1);
         EXPECT_EQ(w.repairAll(), 1);
     }
