@@ -30,6 +30,8 @@ bool Repeats::take(pid_t caller, const std::string& target) {
 // Before the kernel repeats link(), it looks up the new name and finds nothing, which ends other repeats.
 Repeats& KernelCall::repeatsOf(const std::string& target) { return target.empty() ? mount.repeats : mount.linkRepeats; }
 
-bool KernelCall::hasOpen(const Node& node) const { return callers::hasDescriptor(pid(), node.ino); }
+bool KernelCall::hasOpen(const Node& node) const {
+    return callers::hasDescriptor(pid(), mount.client.metadata.snapshots().shownNumber(node.ino));
+}
 
 } // namespace skua::fuse

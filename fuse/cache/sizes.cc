@@ -42,16 +42,19 @@ Task<Result<>> Sizes::reveal(NodePtr node, Pages pages) {
 
 Task<Result<>> Sizes::change(NodePtr node, PageWork& work, Pages pages) {
     const std::shared_ptr<vfs::Content> content = node->content;
-    if (!content || !mount_.dropPages) co_return Ok{};
+    if (!mount_.dropPages || (!content && pages != Pages::kDrop)) co_return Ok{};
+    if (!content) co_return co_await mount_.dropPages(node->ino); // The file was closed meanwhile, but its pages stay.
     if (shownSize(*content) != content->size()) co_await awaitReaders(node, work);
     // Otherwise the first READ could bring yet another version.
     if (content->former() || pages == Pages::kUnknown) (void)co_await content->ensureBase();
     const u64 shown = shownSize(*content);
+    // The kernel may have got the new mtime already, and would then notice nothing.
+    const bool edited = content->former() && content->size() == shown;
     content->forgetFormer();
     work.reveals++;
     if (content->size() != shown) kernel(node).resize();
     const bool longer = content->size() > shown || pages == Pages::kUnknown;
-    if (!longer && pages == Pages::kLeave) co_return Ok{};
+    if (!longer && !edited && pages == Pages::kLeave) co_return Ok{};
     const Attributes version = content->committed() ? *content->committed() : Attributes();
     work.invalidations++;
     CO_TRY_OK(co_await mount_.dropPages(node->ino));
@@ -73,12 +76,13 @@ Task<> Sizes::awaitReaders(NodePtr node, PageWork& work) {
 Task<> Sizes::raise(NodePtr node) {
     const std::shared_ptr<vfs::Content> content = node->content;
     const u64 size = content ? shownSize(*content) : 0;
-    if (size == 0) co_return Ok{};
+    // A program may have changed that byte through a mapping, which the driver does not see.
+    if (size == 0 || kernel(node).editors > 0) co_return Ok{};
     const Wall changed = content->changedAt();
     const u64 until = mount_.clock.now().value + kLastByteWithin;
     const client::FileReader::Gone late = [&] { return mount_.clock.now().value >= until; };
     const auto last = co_await content->readFormer(size - 1, 1, &late);
-    if (!last || last->empty() || shownSize(*content) < size) co_return Ok{};
+    if (!last || last->empty() || shownSize(*content) < size || kernel(node).editors > 0) co_return Ok{};
     const Caches::Job store = [ino = node->ino, at = size - 1, byte = *last->front().data()](const Session& session) {
         session.storeByte(ino, at, byte);
     };
