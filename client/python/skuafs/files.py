@@ -87,6 +87,7 @@ class RawFile(io.RawIOBase):
             self.interrupted = True
             if name == "close" and self.writable():
                 _log.warning("%s: Ctrl-C has ended the wait for the servers, so the last changes may be lost", self.path)
+                self.failure = self.failure or (errno.EINTR, "Ctrl-C has interrupted its close")
             raise
         except OSError as e:
             if name in ("write", "sync", "close"):
