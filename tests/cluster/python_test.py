@@ -379,6 +379,21 @@ def a_transaction_includes_inner_blocks_and_unclosed_files():
 
 
 @promise
+def a_transaction_keeps_a_private_file_private():
+    fs = connect()
+    fs.pipe("/private/f", b"old")
+    fs.chmod("/private/f", 0o600)
+    fs.setxattr("/private/f", "user.a", b"1")
+    cluster().skua("chown", "1001:1002", "/private/f")
+    with fs.transaction:
+        fs.pipe("/private/f", b"new")
+    assert fs.cat("/private/f") == b"new" and fs.getxattr("/private/f", "user.a") == b"1"
+    assert cluster().skua("ls", "-l", "/private/f").stdout.startswith(b"-rw-------")
+    info = fs.info("/private/f")
+    assert (info["uid"], info["gid"]) == (1001, 1002), info
+
+
+@promise
 def a_failed_write_raises_its_cause_through_any_layers():
     fs = connect()
     fs.mkdir("/limited")

@@ -73,6 +73,7 @@ _CALLS: dict[str, tuple[Any, ...]] = {
     "stat": (c_int, _path, c_int, POINTER(Stat)),
     "fstat": (c_int, _file, POINTER(Stat)),
     "chmod": (c_int, _path, c_uint32),
+    "chown": (c_int, _path, c_int, c_uint32, c_uint32),
     "set_times": (c_int, _path, c_int, POINTER(Time), POINTER(Time)),
     "get_xattr": (c_int64, _path, c_char_p, c_void_p, c_size_t),
     "list_xattrs": (c_int64, _path, c_void_p, c_size_t),

@@ -403,7 +403,28 @@ class SkuaFileSystem(AbstractFileSystem):  # type: ignore[misc]
                 raise ValueError("a transaction can only write whole files")
             written = draft_for(path)
         raw = self._with_parents(path, self.auto_mkdir and "r" not in mode, lambda: RawFile(self._connection, written, flags_of(mode)))
-        return SkuaFile(self, raw, path, mode)
+        file = SkuaFile(self, raw, path, mode)
+        if written != path:
+            try:
+                self._copy_access(path, written)
+            except BaseException:
+                file.discard()
+                raise
+        return file
+
+    def _copy_access(self, path: str, draft: str) -> None:
+        """Gives an empty draft what the file that it will replace would keep if it were overwritten."""
+        old = self._stat_if_there(path)
+        if old is None or not stat.S_ISREG(old.mode):
+            return
+        with contextlib.suppress(PermissionError):
+            self._call("chown", draft, 0, old.uid, old.gid)
+        self.chmod(draft, old.mode & 0o777)
+        kept = set(self.listxattr(path)) - {"security.capability"}
+        for name in set(self.listxattr(draft)) - kept:  # The draft may have inherited an ACL from its directory.
+            self.removexattr(draft, name)
+        for name in sorted(kept):
+            self.setxattr(draft, name, self.getxattr(path, name))
 
     def cp_file(self, path1: Path, path2: Path, **kwargs: Any) -> None:
         source = self._stat(self._strip_protocol(path1))
