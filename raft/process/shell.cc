@@ -176,6 +176,7 @@ public:
 
     void start() {
         server_->begin(now(), effects_, mended_);
+        if (log_->trouble().empty() && server_->anyTrouble()) reportBrokenCopy();
         mendedForGood(); // where no group is alone, there is no such entry
         carryOut();
         // Who has begun anew makes no second registry: the configuration may name nobody else.
@@ -507,6 +508,11 @@ private:
             ring_.prepareSoon(*this);
         }
         co_return Ok{};
+    }
+    void reportBrokenCopy() {
+        log::error("a copy of a group does not work why=\"{}\"", server_->firstTrouble());
+        server_->setTrouble("copy",
+                            "Its copy of a metadata group does not work. If other servers have the group, replace this one.");
     }
     void noMonitor(const std::string& why) {
         log::error("nobody can watch this server why=\"{}\"", why);

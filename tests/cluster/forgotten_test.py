@@ -74,6 +74,29 @@ def a_server_without_rows_or_a_readable_log_copies_from_the_others():
 
 
 @promise
+def a_server_whose_rows_are_older_than_its_log_is_named():
+    with Cluster(disks=3, shards=1, replicas=3) as c:
+        _, older, third = roles(c)
+        folder, copy = f"{c.dir}/{older}", f"{c.scratch}/rows"
+        c.kill(older)
+        shutil.copytree(f"{folder}/rows", copy)
+        c.start(older)
+        c.kill(third)   # So `older` acknowledges every change.
+        put_files(c)
+        c.kill(older)
+        written = glob.glob(f"{folder}/log/segment-*")
+        c.start(older)
+        wait_for(lambda: not any(map(os.path.exists, written)), 30, "the cut of the log")
+        c.skua("put", "/later", input=b"x")
+        c.start(third)
+        c.kill(older)
+        shutil.rmtree(f"{folder}/rows")
+        os.rename(copy, f"{folder}/rows")
+        c.start(older)
+        assert [t["server"] for t in c.status()["troubles"] if "replace this one" in t["text"]] == [older], c.status_text()
+
+
+@promise
 def a_wrong_digit_in_format_or_absent_folders_cost_the_only_copy_nothing():
     with Cluster(disks=3, shards=1) as c:
         put_files(c)
