@@ -1,4 +1,4 @@
-// The list of named keys (core/net/key_list.h). Parts of registry::Request (messages.h). Only GetOwnKey is for clients.
+// The list of named keys (core/net/key_list.h). Parts of registry::Request (messages.h). Only the two reads are for clients.
 #pragma once
 
 #include "core/base/message.h"
@@ -6,7 +6,7 @@
 
 namespace skua::registry {
 
-// The changes since that version, or the whole list.
+// The changes since that version, or the whole list. A client can ask only for its own key (keys.h:asksForOwnKey).
 struct GetKeys {
     MESSAGE(17, GetKeys)
     SINCE(9)

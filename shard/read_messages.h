@@ -287,7 +287,8 @@ struct EndangeredContent {
     FIELDS(content, spans, unreadable)
 };
 // Spans that miss blocks: left out when they were written, reported bad, or on a service in `lost`. Looks at some spans from
-// (content, offset) on, by content id; a content that is larger than one step comes again in the next answer.
+// (content, offset) on, by content id; a content that is larger than one step comes again in the next answer. Spans with several
+// blocks in one failure domain count, too.
 struct Endangered {
     MESSAGE(21, Endangered)
     std::vector<BlockServiceId> lost; // at most 4096
