@@ -34,7 +34,7 @@ struct ChosenVersion {
     bool dir_is_removed = false;
 };
 Task<Result<ChosenVersion>> chooseVersion(FileSystem& fs, UndeleteRequest wanted);
-// Where that version shall go.
+// The place to which that version is restored.
 Task<Result<Place>> targetOf(Metadata& metadata, UndeleteRequest wanted);
 
 } // namespace skua::client
