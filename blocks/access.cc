@@ -35,7 +35,7 @@ struct Rules {
         if (!limits) return Ok{};
         return limits->needAllVolumes();
     }
-    Result<> operator()(const Among<ListBlocks, RebuildBlock, VerifyBlocks> auto&) const {
+    Result<> operator()(const Among<ListBlocks, RebuildBlock, VerifyBlocks, CheckParity> auto&) const {
         if (peer.role == net::Role::kServer) return Ok{};
         return net::needsClusterKey();
     }

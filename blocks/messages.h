@@ -61,8 +61,9 @@ struct FinishBlock {
     u32 length = 0; // whole pages
     u64 sum = 0;
     Mac write_key{};
-    FIELDS(service, id, length, sum, write_key)
-    GROWN(9, 4)
+    bool fingerprint = false; // The receipt is to have one.
+    FIELDS(service, id, length, sum, write_key, fingerprint)
+    GROWN(9, 4, 12, 5)
     struct Reply {
         Receipt receipt;
         FIELDS(receipt)
@@ -77,8 +78,9 @@ struct WriteBlock {
     u64 sum = 0;
     std::vector<u64> sums;
     Mac write_key{};
-    FIELDS(service, incarnation, id, sum, sums, write_key)
-    GROWN(9, 5)
+    bool fingerprint = false;
+    FIELDS(service, incarnation, id, sum, sums, write_key, fingerprint)
+    GROWN(9, 5, 12, 6)
     struct Reply {
         Receipt receipt;
         FIELDS(receipt)
@@ -225,8 +227,22 @@ struct GetPaces {
     FIELDS(service)
     using Reply = Paces;
 };
+// Computes the parity of a span from its data blocks, and has its shard record the result (blocks/work/parity.h). Between servers
+// only. Unavailable: a data block cannot be read.
+struct CheckParity {
+    MESSAGE(14, CheckParity)
+    SINCE(12)
+    BlockServiceId service; // any disk of the process
+    ContentId content;
+    SpanRecord span;
+    FIELDS(service, content, span)
+    struct Reply {
+        u32 wrong = 0; // parity blocks, which repair writes again
+        FIELDS(wrong)
+    };
+};
 
 using Request = std::variant<OpenBlock, Piece, FinishBlock, WriteBlock, DropBlock, ReadBlock, HaveBlocks, Info, ListBlocks,
-                             RebuildBlock, Troubles, VerifyBlocks, GetPaces>;
+                             RebuildBlock, Troubles, VerifyBlocks, GetPaces, CheckParity>;
 
 } // namespace skua::blocks

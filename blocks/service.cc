@@ -133,15 +133,19 @@ Result<Served*> Service::forWriting(BlockServiceId service, Incarnation incarnat
     return disk;
 }
 
-Receipt Service::receiptOf(const Served& disk, const BlockId& id, Stored stored) const {
+Task<Result<Receipt>> Service::receiptOf(const Served& disk, BlockId id, Stored stored, bool with_fingerprint) const {
     Receipt r;
+    if (with_fingerprint) r.fingerprint = stored.fingerprint;
+    if (with_fingerprint && !stored.fingerprint) {
+        CO_TRY(r.fingerprint, co_await disk.store->reader().fingerprint(id, stored.length));
+    }
     r.service = disk.disk.info().service;
     r.incarnation = disk.disk.info().incarnation;
     r.id = id;
     r.length = stored.length;
     r.sum = stored.sum;
     sealReceipt(keys_.receiptKey(r.service), r);
-    return r;
+    co_return r;
 }
 
 void Service::setTrouble(const std::string& what, std::string text) {

@@ -78,6 +78,9 @@ public:
     void setTransport(net::Transport& transport) { transport_ = &transport; }
     // For GetPaces: the meter of the server that receives the requests. Outlives this.
     void setLink(const PaceMeter& link) { link_ = &link; }
+    // For CheckParity, which needs the shards. It returns the number of wrong blocks.
+    using ParityChecker = std::function<Task<Result<u32>>(ContentId, SpanRecord)>;
+    void setParityChecker(ParityChecker checker) { checkParity_ = std::move(checker); }
     Task<> stop(); // after the server's
     // Instead of stop(), for a process that ends right afterwards. It closes and unlocks the disks, and gives up on those that
     // take longer than the limit: the kernel keeps a process and its locks until its last thread has returned from a disk that
@@ -100,7 +103,7 @@ public:
     template <class R>
     Task<Result<typename R::Reply>> handle(R request, Call& call);
     Result<Served*> forWriting(BlockServiceId service, Incarnation incarnation) const;
-    Receipt receiptOf(const Served& disk, const BlockId& id, Stored stored) const;
+    Task<Result<Receipt>> receiptOf(const Served& disk, BlockId id, Stored stored, bool with_fingerprint) const;
     const MacKey& readKeyKey() const { return keys_.readKeyKey(); }
     net::Transport* transport() const { return transport_; }
     Semaphore& rebuilds() { return rebuilds_; }
@@ -125,6 +128,7 @@ private:
     std::vector<std::unique_ptr<Served>> disks_;
     std::map<std::string, std::string> troubles_;
     std::function<void()> onAdded_;
+    ParityChecker checkParity_;
     std::vector<const Served*> closing_;
     Event closed_;
     bool stopping_ = false;
@@ -158,6 +162,8 @@ template <>
 Task<Result<VerifyBlocks::Reply>> Service::handle(VerifyBlocks request, Call& call);
 template <>
 Task<Result<GetPaces::Reply>> Service::handle(GetPaces request, Call& call);
+template <>
+Task<Result<CheckParity::Reply>> Service::handle(CheckParity request, Call& call);
 
 // Payload and sums agree, and the sums are of whole pages.
 bool wholePages(const Buffer& payload, const std::vector<u64>& sums);

@@ -13,7 +13,7 @@ int main(int argc, char** argv) {
     raft::HostRole role;
     role.kind = "cdc";
     role.role = registry::ServerRole::kCoordinator;
-    role.requests = {wire::RepliesOf<cdc::Request>::levelOf, raft::NamesOf<cdc::Request>::nameOf,
+    role.requests = {wire::RepliesOf<cdc::Request>::fit, raft::NamesOf<cdc::Request>::nameOf,
                      raft::actIfOneOf<cdc::MakeVolume, cdc::RemoveVolume>};
     role.machine = [](GroupId, const net::Keys&) { return cdc::machineWithBackup(); };
     return raft::runHost(options, std::move(role));

@@ -11,6 +11,7 @@
 
 #include <string>
 #include <vector>
+#include "client/data/computed_blocks.h"
 #include "client/data/folds.h"
 #include "client/map/cluster.h"
 #include "client/map/services.h"
@@ -89,6 +90,7 @@ public:
     Claims claims{*this};
     SpaceWait spaceWait{*this, options.space_wait_ns};
     Folds folds{*this};
+    ComputedBlocks computedBlocks;
     Monotonic oldShardsUntil; // until then, edits use neither patches nor partial spans
 
     // The owner keeps these two until after stopped(). If they are null, as in the simulator, the clock's thread does their work.

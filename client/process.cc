@@ -76,11 +76,12 @@ Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
 Error noMap(const Given& given, const Look& look) {
     const std::string named = " (the address comes from " + given.registry_from + ")";
     if (look.refused)
-        return clusterError(Code::Denied,
-                            look.why + "; the key comes from " + given.key +
-                                (given.of_cluster ? ". Copy the present cluster.key from a server"
-                                                  : ". Name a key of this cluster with `key` in skua.conf, or with SKUA_KEY; "
-                                                    "`skua admin key add` on a server makes one"));
+        return clusterError(Code::Denied, look.why + "; the key comes from " + given.key +
+                                              (given.of_cluster ? ". Copy the present cluster.key from a server"
+                                               : look.why.contains("`skua admin key extend`")
+                                                   ? ""
+                                                   : ". Name a key of this cluster with `key` in skua.conf, or with SKUA_KEY; "
+                                                     "`skua admin key add` on a server makes one"));
     if (look.other_cluster)
         return clusterError(Code::Unavailable, look.why + ", to which the key " + given.key +
                                                    " belongs. Correct the address in " + given.registry_from +

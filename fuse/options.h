@@ -21,7 +21,6 @@ struct MountOptions : vfs::Options {
     bool allow_other = false;
     bool owner_only = false; // allow_other=no, which also holds if root mounts
     bool cached = false;     // also new files go through the kernel's pages
-    bool drop_on_kill = false;
     bool soft = false;
     bool local_locks = false;        // between programs of this mount only, as the kernel does it
     double timeout_s = 30;           // soft: how long a server may be away

@@ -57,6 +57,15 @@ struct RotateKey {
     FIELDS(name, secret, keep_ns, lives_ns)
     using Reply = ChangedKey;
 };
+// The key gets another end, and keeps its secret. One that has expired works again. Conflict: it is revoked.
+struct ExtendKey {
+    MESSAGE(24, ExtendKey)
+    SINCE(12)
+    std::string name;
+    u64 lives_ns = 0; // as in AddKey
+    FIELDS(name, lives_ns)
+    using Reply = ChangedKey;
+};
 struct RevokeKey {
     MESSAGE(21, RevokeKey)
     SINCE(9)

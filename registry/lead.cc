@@ -43,6 +43,7 @@ std::string machineConfig(const store::Reader& r, const Meta& meta, GroupId grou
     config.policy = meta.config.policy;
     // An added shard knows itself by its number, which is not below `shards`. It hears the new count with all others (growth.h).
     if (const auto adding = Adding::get(r, {}); adding && config.shard.value >= config.shards) config.policy = adding->policy;
+    config.policy.commit = 0; // A group begins at the oldest level. Clients take this default from the map.
     return wire::encode(config);
 }
 

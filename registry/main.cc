@@ -28,7 +28,7 @@ std::size_t membersNamed(const Common& common) {
 raft::Act actOf(std::string_view request) {
     using namespace registry;
     return raft::actIfOneOf<SetDisk, SetDefaultPolicy, ReplaceServer, AbandonCopies, Upgrade, AddShards, AddKey, RotateKey,
-                            RevokeKey, ResumeKeys, RaiseKeySettings>(request);
+                            ExtendKey, RevokeKey, ResumeKeys, RaiseKeySettings>(request);
 }
 
 } // namespace
@@ -73,7 +73,7 @@ int main(int argc, char** argv) {
     raft::HostRole role;
     role.kind = "registry";
     role.role = registry::ServerRole::kRegistry;
-    role.requests = {wire::RepliesOf<registry::Request>::levelOf, raft::NamesOf<registry::Request>::nameOf, actOf};
+    role.requests = {wire::RepliesOf<registry::Request>::fit, raft::NamesOf<registry::Request>::nameOf, actOf};
     const registry::DeadSettings dead{dead_after_s * kSecond, most_dead};
     role.machine = [dead](GroupId, const net::Keys&) { return registry::machineWithBackup(dead); };
     if (format) {
@@ -88,6 +88,7 @@ int main(int argc, char** argv) {
         config.local = local;
         config.policy = geometry::defaultPolicy(domains);
         config.policy.retention = 1 + (retention_s ? retention_s * kSecond : local ? kHour : 7 * kDay);
+        config.policy.commit = kCommitAppends;
         role.bootstrap = config;
     }
     const auto watch = std::make_shared<registry::Watch>(options.name, options.common);

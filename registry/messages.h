@@ -376,7 +376,7 @@ struct OpenShards {
 using Request =
     std::variant<Register, RegisterDisk, Heartbeat, GetMap, SetDisk, SetDefaultPolicy, SetGroup, ReplaceServer, AbandonCopies,
                  Check, Announce, GetLevels, Upgrade, Decide, DropServer, SetLevel, GetChanges, GetShards, AddShards, OpenShards,
-                 GetKeys, GetOwnKey, AddKey, RotateKey, RevokeKey, ResumeKeys, RaiseKeySettings, ExpireKeys>;
+                 GetKeys, GetOwnKey, AddKey, RotateKey, RevokeKey, ResumeKeys, RaiseKeySettings, ExpireKeys, ExtendKey>;
 
 // Format's config for the registry's own group.
 struct RegistryConfig {

@@ -52,6 +52,7 @@ struct Question {
     bool operator()(const EditContent& op) const { return blocksOf(op.content); }
     bool operator()(const FoldContent& op) const { return blocksOf(op.content); }
     bool operator()(const ReplaceBlock& op) const { return blocksOf(op.content); }
+    bool operator()(const RecordParity& op) const { return blocksOf(op.content); }
     bool operator()(const Step& op) const {
         if (const auto* remove = std::get_if<RemoveEntry>(&op.action)) return !remove->past || name(remove->dir, remove->name);
         if (const auto* set = std::get_if<SetEntry>(&op.action)) return !set->past || name(set->dir, set->name);

@@ -17,6 +17,14 @@ raft::Act actOf(std::string_view request) {
     return act;
 }
 
+// A read in a snapshot has the answer of the read that it contains.
+u8 answerTag(std::string_view request) {
+    shard::ReadSnapshot outer;
+    if (!net::isOneOf<shard::ReadSnapshot>(request) || !wire::decode(request.substr(1), outer))
+        return static_cast<u8>(request[0]);
+    return std::visit([](const auto& read) -> u8 { return read.kTag; }, outer.read);
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
@@ -33,7 +41,7 @@ int main(int argc, char** argv) {
     role.kind = "shard";
     role.role = registry::ServerRole::kShard;
     const auto disks = std::make_shared<shard::Disks>();
-    role.requests = {wire::RepliesOf<shard::Request>::levelOf, raft::NamesOf<shard::Request>::nameOf, actOf};
+    role.requests = {wire::RepliesOf<shard::Request>::fit, raft::NamesOf<shard::Request>::nameOf, actOf, answerTag};
     role.machine = [disks](GroupId group, const net::Keys& keys) { return shard::machineWithBackup(group, keys, disks); };
     role.mapped = [disks](const registry::ClusterMap& map) { disks->install(map); };
     role.hinted = [disks](const std::vector<registry::DiskHint>& hints, bool tight) {

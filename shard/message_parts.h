@@ -11,11 +11,13 @@
 namespace skua::shard {
 
 // The proof that the block at the same place in SpanRecord::blocks is durable; with the span's record it
-// makes a Receipt. For a block that was left out (service 0) it is empty.
+// makes a Receipt. For a block that was left out (service 0) it has only the fingerprint.
 struct Proof {
     Incarnation incarnation;
     Mac mac{};
-    FIELDS(incarnation, mac)
+    std::optional<Fingerprint> fingerprint{}; // if the span is `checked`
+    FIELDS(incarnation, mac, fingerprint)
+    GROWN(12, 2)
 };
 struct SpanWithProofs {
     SpanRecord span;
@@ -58,6 +60,12 @@ struct Expected {
     InodeId inode;
     ContentVersion version;
     FIELDS(inode, version)
+};
+// Says how long a content stays after another has replaced it. The shard prefers its own row of the directory.
+struct KeptAsIn {
+    InodeId dir;
+    u64 retention = 0; // of that directory, as in Policy
+    FIELDS(dir, retention)
 };
 enum class CommitMode : u8 {
     kCreate = 0,  // the name is taken: Exists{inode}

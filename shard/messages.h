@@ -38,7 +38,9 @@ struct ReserveIds {
         u64 first = 0; // counters first .. first + count - 1 of this shard
         u32 count = 0;
         ReadKey key_of_first{}; // no client uses it; zero from level 9 on
-        FIELDS(reservation, first, count, key_of_first)
+        u32 level = 0;          // of the shard, if it is 12 or more; so commits under this reservation know what they may use
+        FIELDS(reservation, first, count, key_of_first, level)
+        GROWN(12, 4)
     };
 };
 struct KeepReservation {
@@ -107,8 +109,9 @@ struct SetContent {
     std::optional<Wall> atime{};
     Age locks{};  // the session under whose locks it was written (SetLock). LockLost: that has ended. 0: under none
     Wall ctime{}; // see changeTime()
-    FIELDS(inode, reservation, content, mtime, base, base_generation, mode, uid, gid, atime, locks, ctime)
-    GROWN(4, 10, 6, 11)
+    KeptAsIn kept{};
+    FIELDS(inode, reservation, content, mtime, base, base_generation, mode, uid, gid, atime, locks, ctime, kept)
+    GROWN(4, 10, 6, 11, 12, 12)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -336,7 +339,9 @@ struct RestoreContent {
     MESSAGE(79, RestoreContent)
     InodeId inode;
     Wall until;
-    FIELDS(inode, until)
+    KeptAsIn kept{};
+    FIELDS(inode, until, kept)
+    GROWN(12, 2)
     struct Reply {
         Attributes attributes;
         FIELDS(attributes)
@@ -356,7 +361,9 @@ struct SetPolicy {
     InodeId dir;
     std::optional<Policy> own; // none: only `resolved` (the walk below a change)
     Policy resolved;
-    FIELDS(dir, own, resolved)
+    bool clears_commit = false; // Otherwise a request without any `commit` keeps that of the row: its client may not know it.
+    FIELDS(dir, own, resolved, clears_commit)
+    GROWN(12, 3)
     using Reply = Done;
 };
 // With Feature::kDirectoryHolds, a hold on a directory means that the client is writing a new file there.
@@ -629,7 +636,7 @@ using Request =
                  ClaimSpace, FreeSooner, OfferBlocks, AdoptBlocks, OpenPast, AskHolders, HolderAnswers, PeekNotices,
                  CountUncommitted, TakeLease, LeasedNames, FindGarbage, SetShardCount, GetWriteKey, GetVolumes, RankVolumes,
                  OpenPath, ListKeys, OrderDirectory, BeginUpload, AddPart, FinishUpload, AbortUpload, GetUpload, ListUploads,
-                 ReadSnapshot, GetVolumeOf, GetSnapshots, DiffSnapshots, Freeze, Cut, DropSnapshot>;
+                 ReadSnapshot, GetVolumeOf, GetSnapshots, DiffSnapshots, Freeze, Cut, DropSnapshot, RecordParity>;
 
 // wire::decode and wire::levelOf for this variant. They are slow to compile, so only request_codec.cc does it.
 [[nodiscard]] bool decodeRequest(std::string_view body, Request& request);

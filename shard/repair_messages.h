@@ -50,6 +50,22 @@ struct GetRepairs {
     };
 };
 
+// A server has computed the parity of a span from its data blocks (blocks/work/parity.h). The span is `checked` afterwards, and
+// parity blocks with other sums are owed to repair. NotFound: no span with these data blocks is there.
+struct RecordParity {
+    MESSAGE(118, RecordParity)
+    SINCE(12)
+    ContentId content;
+    u64 offset = 0;
+    Geometry geometry;
+    std::vector<u64> sums; // that all its blocks should have
+    FIELDS(content, offset, geometry, sums)
+    struct Reply {
+        u32 wrong = 0; // blocks
+        FIELDS(wrong)
+    };
+};
+
 // --- rebalancing: blocks move from full disks to emptier ones --------------------------------------------
 
 struct MoveSource {

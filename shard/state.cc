@@ -172,7 +172,7 @@ bool Shard::background(std::string_view body) const {
     const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
     return is(Fate::kTag, ServiceContents::kTag, FindGarbage::kTag, TakeGarbage::kTag, Check::kTag, CheckTotals::kTag,
               Endangered::kTag, TakeRepairs::kTag, TakeMoves::kTag, OfferBlocks::kTag, AdoptBlocks::kTag, ReplaceBlock::kTag,
-              ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag, DiffSnapshots::kTag);
+              ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag, DiffSnapshots::kTag, RecordParity::kTag);
 }
 
 bool Shard::anyMemberAnswers(std::string_view body) const {

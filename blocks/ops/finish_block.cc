@@ -7,7 +7,8 @@ template <>
 Task<Result<FinishBlock::Reply>> Service::handle(FinishBlock request, Call&) {
     CO_TRY(Served* const disk, diskOf(request.service));
     CO_TRY(const Stored stored, co_await disk->store->writer().finish(request.id, request.length, request.sum));
-    co_return FinishBlock::Reply{receiptOf(*disk, request.id, stored)};
+    CO_TRY(const Receipt receipt, co_await receiptOf(*disk, request.id, stored, request.fingerprint));
+    co_return FinishBlock::Reply{receipt};
 }
 
 } // namespace skua::blocks

@@ -3,37 +3,12 @@
 #include <algorithm>
 #include <bit>
 #include "blocks/service.h"
+#include "blocks/source.h"
 #include "core/data/erasure.h"
 #include "core/data/receipt.h"
-#include "core/net/group_caller.h"
 
 namespace skua::blocks {
 namespace {
-
-constexpr u64 kReadLimit = 10 * kSecond;
-
-struct Source {
-    RebuildSource from;
-    bool failed = false;
-    bool right = false; // this piece of it is in `bytes`
-    Buffer bytes;
-};
-
-// Reads [offset, offset + length) of one source and checks it.
-Task<> readSource(net::Transport& transport, Source& source, ReadKey key, u32 offset, u32 length) {
-    ReadBlock request{source.from.service, source.from.id, offset, length, key};
-    net::Message message;
-    message.kind = net::Kind::kBlocks;
-    message.body = net::encodeRequest(request);
-    auto answer = co_await transport.call(source.from.address, std::move(message), kReadLimit);
-    ReadBlock::Reply reply;
-    source.right = answer && wire::decode(answer->body, reply) && answer->payload.size() == length &&
-                   reply.sums.size() == length / kPage &&
-                   firstBadPage(source.from.id, offset / kPage, answer->payload.data(), reply.sums) == reply.sums.size();
-    source.failed = !source.right;
-    if (source.right) source.bytes = std::move(answer->payload);
-    co_return Ok{};
-}
 
 Result<> check(const RebuildBlock& r) {
     if (r.data < 1 || r.data > kMaxData || r.parity > kMaxParity || r.index >= r.data + r.parity)
@@ -149,7 +124,7 @@ Task<Result<Receipt>> Service::rebuildHere(RebuildBlock request, u64 owner) {
     if (!stopping_) stored = co_await rebuild(*this, *disk, request, owner);
     disk->rebuilds.release();
     CO_TRY_OK(stored);
-    co_return receiptOf(*disk, request.id, *stored);
+    co_return co_await receiptOf(*disk, request.id, *stored, false);
 }
 
 template <>

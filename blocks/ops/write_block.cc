@@ -11,7 +11,8 @@ Task<Result<WriteBlock::Reply>> Service::handle(WriteBlock request, Call& call) 
     const u64 owner = call.peer.connection;
     CO_TRY(const Stored stored,
            co_await disk->store->writer().write(request.id, request.sum, std::move(call.in), std::move(request.sums), owner));
-    co_return WriteBlock::Reply{receiptOf(*disk, request.id, stored)};
+    CO_TRY(const Receipt receipt, co_await receiptOf(*disk, request.id, stored, request.fingerprint));
+    co_return WriteBlock::Reply{receipt};
 }
 
 } // namespace skua::blocks

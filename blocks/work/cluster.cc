@@ -27,6 +27,20 @@ void Cluster::setMap(registry::ClusterMap map) {
     for (const auto& row : map_.servers) servers_[row.id.value] = row.address;
 }
 
+std::vector<RebuildSource> Cluster::sourcesOf(const SpanRecord& span) const {
+    std::vector<RebuildSource> sources, bad;
+    for (std::size_t i = 0; i < span.blocks.size(); i++) {
+        const BlockRef& b = span.blocks[i];
+        if (b.service.value == 0) continue;
+        const registry::DiskRow* disk = registry::rowWithId(map_.disks, b.service);
+        if (!disk || disk->state == registry::DiskState::kDead) continue;
+        const auto at = servers_.find(disk->server.value);
+        if (at != servers_.end()) (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
+    }
+    sources.insert(sources.end(), bad.begin(), bad.end());
+    return sources;
+}
+
 Task<std::optional<registry::ClusterMap>> Cluster::newerMap() {
     const registry::MapClient::Wish only_map;
     auto news = co_await maps_.ask(registry_, map_, only_map);

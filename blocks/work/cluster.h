@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include "blocks/messages.h"
 #include "core/async/sync.h"
 #include "registry/map_client.h"
 
@@ -20,6 +21,8 @@ public:
     // The reference stays valid, but the content may change during any co_await.
     const registry::ClusterMap& map() const { return map_; }
     const std::map<u32, net::Address>& servers() const { return servers_; }
+    // Where the span's blocks are, in their order. Bad ones come last: parts of them may be right, and sums tell which.
+    std::vector<RebuildSource> sourcesOf(const SpanRecord& span) const;
     void setMap(registry::ClusterMap map);
     // None: the registry has no newer one, or does not answer.
     Task<std::optional<registry::ClusterMap>> newerMap();

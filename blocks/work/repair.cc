@@ -1,6 +1,8 @@
 #include "blocks/work/repair.h"
 
+#include "blocks/work/parity.h"
 #include "blocks/work/rebalance.h"
+#include "core/data/fingerprint.h"
 #include "core/data/geometry.h"
 
 namespace skua::blocks {
@@ -12,6 +14,13 @@ constexpr u64 kLeastRoom = 2 * u64{kMaxBlock};           // else the disk is lef
 constexpr u64 kSilentNs = kSecond, kSilentFor = kMinute; // of a shard without a leader: the others are not to wait for it
 constexpr u32 kPerReservation = 10'000;                  // blocks; a shard remembers each until the reservation ends
 constexpr u64 kReservationNs = 20 * kMinute;             // it ends an hour after its last use
+
+// One parity block may be wrong, and the others right. So each try begins with another one.
+void turnParity(std::vector<RebuildSource>& sources, const SpanRecord& span, u64 turn) {
+    const auto sound = [&](const RebuildSource& s) { return s.index >= span.geometry.data && !span.blocks[s.index].bad; };
+    const auto first = std::ranges::find_if(sources, sound), end = std::find_if_not(first, sources.end(), sound);
+    if (first != end) std::rotate(first, first + static_cast<i64>(turn % static_cast<u64>(end - first)), end);
+}
 
 } // namespace
 
@@ -113,21 +122,6 @@ Task<Result<BlockId>> RepairWorker::newBlock(ContentId content) {
     co_return BlockId{content, r.id, r.used++};
 }
 
-// Where the span's other blocks are, and the block itself if it is being moved.
-std::vector<RebuildSource> RepairWorker::sourcesOf(const shard::Repair& task) const {
-    std::vector<RebuildSource> sources, bad; // bad blocks come last: parts of them may be right, and sums tell which
-    for (std::size_t i = 0; i < task.span.blocks.size(); i++) {
-        const BlockRef& b = task.span.blocks[i];
-        if (b.service.value == 0) continue;
-        const registry::DiskRow* disk = registry::rowWithId(map_.disks, b.service);
-        if (!disk || disk->state == registry::DiskState::kDead) continue;
-        const auto at = cluster_.servers().find(disk->server.value);
-        if (at != cluster_.servers().end()) (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
-    }
-    sources.insert(sources.end(), bad.begin(), bad.end());
-    return sources;
-}
-
 Task<Result<>> RepairWorker::repairBlock(const Served& d, const shard::Repair& task) {
     if (task.index >= task.span.blocks.size()) co_return Error(Code::Invalid, "no such block");
     const BlockRef& old = task.span.blocks[task.index];
@@ -140,9 +134,14 @@ Task<Result<>> RepairWorker::repairBlock(const Served& d, const shard::Repair& t
     make.parity = task.span.geometry.parity;
     make.length = geometry::blockLength(task.span.geometry, task.span.length);
     make.sum = old.sum;
-    make.sources = sourcesOf(task);
+    make.sources = cluster_.sourcesOf(task.span);
+    if (!parityIsKnownRight(task.span)) turnParity(make.sources, task.span, randomFromKernel());
     const BlockId id = make.id;
-    CO_TRY(const Receipt receipt, co_await service_.rebuildHere(std::move(make), 0));
+    const auto made = co_await service_.rebuildHere(std::move(make), 0);
+    // The sum of a parity block may be that of wrong bytes. The check corrects it for the next try.
+    if (made.code() == Code::Corrupt && needsParityCheck(d, task.span))
+        (void)co_await checkParity(service_, cluster_, task.content, task.span);
+    CO_TRY(const Receipt receipt, made);
 
     shard::ReplaceBlock replace;
     replace.reservation = id.reservation;

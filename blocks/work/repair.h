@@ -42,7 +42,6 @@ private:
     Task<> repairOne(Repairing& r, shard::Repair task);
     Task<Result<>> repairBlock(const Served& d, const shard::Repair& task);
     Task<Result<BlockId>> newBlock(ContentId content);
-    std::vector<RebuildSource> sourcesOf(const shard::Repair& task) const;
 
     std::deque<Repairing> repairing_;          // by disk
     std::map<u16, Reserved> reserved_;         // by shard

@@ -1,5 +1,7 @@
 #include "blocks/work/scrub.h"
 
+#include "blocks/work/parity.h"
+
 namespace skua::blocks {
 
 Task<> ScrubWorker::beginScrub() {
@@ -117,7 +119,7 @@ Task<> ScrubWorker::lookForMissing() {
         if (state_.shard >= map_.shards) state_.shard = 0, state_.asked = {};
         const ShardId shard{static_cast<u16>(state_.shard)};
         const u64 missing = missing_;
-        const auto end = co_await reportMissingAfter(shard, state_.asked, kContentsTogether);
+        const auto end = co_await reportMissingAfter(shard, state_.asked, kContentsTogether, /*with_parity=*/true);
         if (end && *end) state_.shard++, state_.asked = {};
         if (missing != missing_) {
             // Others are probably missing, too. And an old copy has blocks that no file needs any more.
@@ -140,7 +142,7 @@ Task<> ScrubWorker::reportMissing() {
     for (ShardId id{0}; mayAsk(id); id.value++) {
         ContentId after;
         for (bool end = false; !end && !stopping_.isSet();) {
-            const auto told = co_await reportMissingAfter(id, after, kContentsTogether);
+            const auto told = co_await reportMissingAfter(id, after, kContentsTogether, /*with_parity=*/false);
             end = told && *told;
             if (!told) co_await rest(kSecond);
         }
@@ -149,18 +151,44 @@ Task<> ScrubWorker::reportMissing() {
 }
 
 // Of the next contents that a shard has on this disk. True: there are no more. An error passes: the same again.
-Task<Result<bool>> ScrubWorker::reportMissingAfter(ShardId shard, ContentId& after, u32 contents) {
+Task<Result<bool>> ScrubWorker::reportMissingAfter(ShardId shard, ContentId& after, u32 contents, bool with_parity) {
     shard::ServiceContents ask{.service = disk_.disk.info().service, .after = after, .limit = contents};
     CO_TRY(const auto found, co_await shards_.query(groupOf(shard), ask));
     for (const ContentId content : found.contents) {
-        const auto told = co_await reportMissingOf(content);
+        const auto told = co_await reportMissingOf(content, with_parity);
         if (!told && passing(told.code())) co_return told.error();
         after = content;
     }
     co_return found.end;
 }
 
-Task<Result<>> ScrubWorker::reportMissingOf(ContentId content) {
+// The search for missing blocks waits for these checks only if very many are due.
+Task<> ScrubWorker::queueUnchecked(ContentId content, const std::vector<SpanRecord>& spans) {
+    constexpr std::size_t kMostUnchecked = 1024;
+    while (unchecked_.size() >= kMostUnchecked && !stopping_.isSet()) { co_await rest(kSecond); }
+    for (const SpanRecord& span : spans) {
+        if (span.repeats || !needsParityCheck(disk_, span) || span.blocks[0].service != disk_.disk.info().service) continue;
+        unchecked_.emplace_back(content, span);
+        if (unchecked_.size() == 1) ring_.spawn(checkUnchecked());
+    }
+    co_return Ok{};
+}
+
+// A span that cannot be checked now gets its turn in the next pass.
+Task<> ScrubWorker::checkUnchecked() {
+    for (; !unchecked_.empty() && !stopping_.isSet(); unchecked_.pop_front()) {
+        const ContentId content = unchecked_.front().first;
+        const SpanRecord& span = unchecked_.front().second;
+        const auto checked = co_await checkParity(service_, cluster_, content, span);
+        if (!checked && checked.code() != Code::NotFound && !passing(checked.code()))
+            log::warn("parity not checked content={} offset={} error=\"{}\"", content.value, span.offset,
+                      checked.error().message());
+        co_await rest(paceOf());
+    }
+    co_return Ok{};
+}
+
+Task<Result<>> ScrubWorker::reportMissingOf(ContentId content, bool with_parity) {
     const BlockServiceId service = disk_.disk.info().service;
     shard::Spans ask;
     ask.content = content;
@@ -180,6 +208,7 @@ Task<Result<>> ScrubWorker::reportMissingOf(ContentId content) {
             }
         }
         more = spans->more && !spans->spans.empty();
+        if (missing.empty() && with_parity) co_await queueUnchecked(content, spans->spans);
         if (missing.empty()) continue;
         missing_ += missing.size();
         log::warn("missing blocks service={} content={} blocks={}", service.value, content.value, missing.size());

@@ -1,5 +1,6 @@
 #include "blocks/work/workers.h"
 
+#include "blocks/work/parity.h"
 #include "registry/key_client.h"
 
 namespace skua::blocks {
@@ -11,6 +12,8 @@ Workers::Workers(Ring& ring, net::Transport& transport, Service& service, WorkOp
 
 void Workers::start() {
     context_.service.onAdded([this] { tendNewDisks(); });
+    context_.service.setParityChecker(
+        [this](ContentId content, SpanRecord span) { return checkParity(context_.service, cluster_, content, std::move(span)); });
     tendNewDisks();
     context_.ring.spawn(heartbeat_.beat());
     context_.ring.spawn(registry::followKeys(

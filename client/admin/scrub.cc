@@ -1,6 +1,7 @@
 #include "client/admin/scrub.h"
 
 #include "client/admin/disks.h"
+#include "core/data/fingerprint.h"
 
 namespace skua::admin {
 
@@ -38,6 +39,20 @@ Task<Result<>> readAll(Client& client, net::Pool& pool, Scrubbed& s, const std::
     co_return Ok{};
 }
 
+// The disk's server checks the parity that nobody has checked yet.
+Task<Result<>> checkParity(net::Pool& pool, Scrubbed& s, ContentId content, const std::vector<SpanRecord>& spans) {
+    for (const SpanRecord& span : spans) {
+        if (span.repeats || parityIsKnownRight(span) || std::ranges::count(span.blocks, s.disk.row.id, &BlockRef::service) == 0)
+            continue;
+        const blocks::CheckParity ask{s.disk.row.id, content, span};
+        const auto checked = co_await askServer(pool, s.address, ask, kAnswerLimit, blocks::CheckParity::kSince);
+        if (checked) s.wrong_parity += checked->wrong;
+        else if (checked.code() == Code::Unavailable || checked.code() == Code::NotSupported) s.unchecked++;
+        else if (checked.code() != Code::NotFound) co_return checked.error();
+    }
+    co_return Ok{};
+}
+
 // Blocks that files have on this disk, and that are not there.
 Task<Result<>> findMissingOf(Client& client, net::Pool& pool, Scrubbed& s, ContentId content) {
     shard::Spans ask;
@@ -56,6 +71,7 @@ Task<Result<>> findMissingOf(Client& client, net::Pool& pool, Scrubbed& s, Conte
             for (const BlockRef& block : span.blocks)
                 if (block.service == have.service && !block.bad) have.blocks.push_back(block.id);
         }
+        CO_TRY_OK(co_await checkParity(pool, s, content, spans->spans));
         if (have.blocks.empty()) continue;
         CO_TRY(const auto there, co_await askServer(pool, s.address, have, kAnswerLimit));
         std::vector<BlockId> missing;

@@ -12,6 +12,8 @@ struct Scrubbed { // of one disk
     net::Address address;
     u64 expected_bytes = 0; // what the disk has last reported as used
     u64 blocks = 0, bytes = 0, missing = 0;
+    u64 wrong_parity = 0; // blocks of the spans that have a block on this disk
+    u64 unchecked = 0;    // spans whose parity cannot be checked now
     std::set<BlockId> damaged{};
 };
 // Returns the named disks with nothing counted yet, without dead ones that were replaced. Unavailable: one does not answer.

@@ -285,6 +285,17 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
                                         written.error().detail);
 }
 
+// Their mounts may still hold changes.
+std::string expiredLately(const std::vector<net::KeyRow>& keys, Wall now) {
+    std::string lines;
+    std::size_t named = 0;
+    for (const net::KeyRow& key : keys)
+        if (key.state == net::KeyState::kExpired && now.value < key.expires.value + client::kKeyWarningNs && named++ < kKeysNamed)
+            lines += fmt::format("The key '{0}' has expired. `skua admin key extend {0} --expires 90d` lets its mounts go on.\n",
+                                 key.name());
+    return lines;
+}
+
 // With the cluster's key, `servers` is not null, and all keys count. Otherwise only the caller's own does.
 Task<> addExpiringKeys(Client& client, net::Transport* servers, u32 own_version, Status& report) {
     std::vector<client::KeyEnd> ends;
@@ -295,10 +306,12 @@ Task<> addExpiringKeys(Client& client, net::Transport* servers, u32 own_version,
                                 client.metadata.caller().limits());
         const registry::GetKeys all;
         const auto list = co_await caller.query(kRegistryGroup, all);
-        if (list)
+        if (list) {
+            report.expiring = expiredLately(list->keys, client.clock.wall());
             for (const net::KeyRow& key : list->keys)
                 if (const auto end = client::endOf(key, key.version); end && !(own && own->name == end->name))
                     ends.push_back(*end);
+        }
     }
     const Wall now = client.clock.wall();
     std::erase_if(ends, [&](const client::KeyEnd& end) { return !end.soon(now); });

@@ -28,10 +28,10 @@ Task<Result<std::vector<Buffer>>> readStep(Request& request, skua_file number, u
     co_return forAnyThread(handle->file, std::move(pieces));
 }
 
-Task<Result<>> writeStep(Request& request, skua_file number, u64 offset, Buffer bytes) {
+Task<Result<>> writeStep(Request& request, skua_file number, u64 offset, Buffer bytes, bool continues) {
     CO_TRY(const Use handle, useForWriting(request, number));
     if (bytes.empty()) co_return Ok{};
-    co_return co_await handle->file.pwrite(request, offset, bytes.span());
+    co_return co_await handle->file.pwrite(request, offset, bytes.span(), continues);
 }
 
 Task<Result<>> truncateFile(Request& request, skua_file number, u64 size) {
@@ -112,7 +112,9 @@ int64_t skua_write(skua_fs* fs, skua_file file, const void* buffer, size_t size,
     do {
         if (const int failed = call.interrupted()) return failed;
         const std::string_view step(static_cast<const char*>(buffer) + done, std::min(size - done, kWriteStep));
-        if (const int failed = perform(fs, writeStep, file, offset + done, size == 0 ? Buffer() : Buffer::copyOf(step)))
+        const bool continues = done + step.size() < size;
+        if (const int failed =
+                perform(fs, writeStep, file, offset + done, size == 0 ? Buffer() : Buffer::copyOf(step), continues))
             return failed;
         done += step.size();
     } while (done < size);

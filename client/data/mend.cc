@@ -35,8 +35,8 @@ Task<bool> renewReceipts(Client& client, std::vector<shard::SpanWithProofs>& spa
         for (std::size_t i = 0; all && i < span.blocks.size() && i < spans[s].proofs.size(); i++) {
             const BlockRef block = span.blocks[i];
             if (block.service.value == 0) continue;
-            const blocks::FinishBlock again{block.service, block.id, geometry::blockLength(span.geometry, span.length),
-                                            block.sum};
+            blocks::FinishBlock again{block.service, block.id, geometry::blockLength(span.geometry, span.length), block.sum};
+            again.fingerprint = span.checked;
             const auto answer = co_await client.services.ask(block.service, again, Buffer(), kReceiptLimit);
             shard::Proof& proof = spans[s].proofs[i];
             all = answer && answer->reply.receipt.incarnation == proof.incarnation;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include "client/data/verified_row.h"
 #include "core/data/geometry.h"
 
 namespace skua::client {

@@ -6,6 +6,8 @@
 #include "core/base/log.h"
 #include "core/data/checksum.h"
 #include "core/data/erasure.h"
+#include "core/data/fingerprint.h"
+#include "core/data/geometry.h"
 #include "core/net/frame.h"
 
 namespace skua::client {
@@ -173,12 +175,14 @@ bool isLate(RowJob& job, u32 index) {
     if (services.transfers().quiet(disk)) return true;
     const u64 left = services.transfers().load(Way::kRead).wait(disk, now, job.ticket);
     if (waited + left < allowed + kLateAtLeast) return false;
-    const Sources sources = sourcesOf(job.client, job.row.span, job.length(), job.ticket);
+    const bool cheap = parityIsKnownRight(job.row.span);
+    const u64 bytes = job.length() + (cheap ? 0 : geometry::blockLength(job.row.span.geometry, job.row.span.length));
+    const Sources sources = sourcesOf(job.client, job.row.span, bytes, job.ticket);
     const u32 needed = lacking(job, job.asked & ~job.bad & ~job.late & ~(1ull << index));
     const u64 others = soonest(sources.usable & ~job.asked, needed, sources.finish_ns);
     if (static_cast<u32>(std::popcount(others)) < needed || 2 * lastOf(others, sources.finish_ns) >= left) return false;
     const bool far_behind = waited + left >= allowed + kLateAtMost && 4 * lastOf(others, sources.finish_ns) < left;
-    return far_behind || services.mayHedge();
+    return far_behind || (cheap && services.mayHedge());
 }
 
 // Marks at most one block as late, because that changes which others are still free.
@@ -239,12 +243,13 @@ Task<Result<>> decodeRow(RowJob& job, u32 data, u32 parity) {
         if (lost & 1ull << i) job.cells[i] = net::takePayload(job.length());
         if ((lost | job.good) & 1ull << i) cells[i] = job.cells[i].data();
     }
-    bool decoded = false;
+    bool right = false;
     std::function<void()> decode = [&] {
-        decoded = Erasure::of(data, parity).decode(job.good, lost, cells.data(), job.length());
+        right = Erasure::of(data, parity).decode(job.good, lost, cells.data(), job.length()) &&
+                computedRight(job.row.span.geometry, job.good, lost, cells.data(), job.length());
     };
     co_await computeOn(job.client.loops, job.length(), std::move(decode));
-    if (!decoded) co_return Error(Code::Corrupt, "too few blocks to compute the missing ones");
+    if (!right) co_return Error(Code::Corrupt, "this machine has computed missing bytes wrongly; test its memory");
     co_return Ok{};
 }
 
@@ -261,11 +266,13 @@ u64 blocksFor(Client& client, const Row& row, u64 bytes) {
     // Most small reads find their one disk ready, and need not look at the others.
     const Sources wanted = sourcesOf(client, row.span, bytes, Load::kLastTicket, row.want);
     if (wanted.usable == row.want && lastOf(row.want, wanted.finish_ns) <= margin) return row.want;
+    // Parity that nobody has checked costs the reading of whole blocks (verified_row.h), so it never saves time.
+    if (wanted.usable == row.want && !parityIsKnownRight(row.span)) return row.want;
     const Sources sources = sourcesOf(client, row.span, bytes, Load::kLastTicket);
     return chooseBlocks({row.span.geometry.data, row.want, sources.usable, sources.finish_ns, margin});
 }
 
-Task<Result<RowCells>> readRow(Client& client, Row row) {
+Task<Result<RowCells>> fetchRow(Client& client, Row row) {
     const u32 data = row.span.geometry.data, parity = row.span.geometry.parity;
     auto job = std::make_shared<RowJob>(client, std::move(row));
     if (job->blocks() != data + parity || job->blocks() > 64)
@@ -283,6 +290,8 @@ Task<Result<RowCells>> readRow(Client& client, Row row) {
     // Who still waits for a silent service must not keep the cells of the others in memory.
     RowCells got;
     got.missing = job->missing;
+    got.computed = job->row.want & ~job->good;
+    got.sources = job->good;
     got.cells = std::move(job->cells);
     for (u32 i = 0; i < got.cells.size(); i++)
         if (!(job->row.want & 1ull << i)) got.cells[i] = Buffer();

@@ -38,9 +38,10 @@ struct BlockJob {
     u32 ready = 0;          // bytes, whole pages, encoded
     BlockServiceId first;   // placed at the start; 0: none
     std::vector<std::shared_ptr<Attempt>> attempts;
-    bool settled = false;         // a receipt, or left out
-    std::shared_ptr<Attempt> won; // null when settled: left out
-    u64 took_ns = 0;              // from completion to the receipt
+    bool settled = false;                   // a receipt, or left out
+    std::shared_ptr<Attempt> won;           // null when settled: left out
+    std::optional<Fingerprint> fingerprint; // once the span is finished, if it is checked()
+    u64 took_ns = 0;                        // from completion to the receipt
 };
 
 struct SpanJob : std::enable_shared_from_this<SpanJob> {
@@ -57,6 +58,7 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     u64 room() const { return completed ? 0 : most - filled; }
     u64 blockSum(u32 index) const; // of the ready pages
     std::string diskClass() const; // that the policy wants; it is final once the geometry is chosen
+    bool checked() const { return id.from && id.from->has(Feature::kCheckedParity); }
     bool sealedAll() const { return completed && sealing.empty(); }
 
     Client& client;

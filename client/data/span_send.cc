@@ -4,6 +4,7 @@
 #include "client/data/span_job.h"
 #include "core/base/log.h"
 #include "core/data/checksum.h"
+#include "core/data/fingerprint.h"
 
 namespace skua::client {
 
@@ -77,6 +78,7 @@ Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::share
     finish.id = attempt->id;
     finish.length = job->block_length;
     finish.sum = job->blockSum(index);
+    finish.fingerprint = job->checked();
     attempt->all_sent = true;
     CO_TRY(auto answer, co_await services.ask(attempt->service, finish, Buffer(), kCallLimit, &transfer));
     co_return answer.reply.receipt;
@@ -89,6 +91,7 @@ Task<Result<Receipt>> writeWhole(std::shared_ptr<SpanJob> job, u32 index, std::s
     write.incarnation = attempt->incarnation;
     write.id = attempt->id;
     write.sum = job->blockSum(index);
+    write.fingerprint = job->checked();
     write.sums = label(block, attempt->id, 0, job->block_length / kPage);
     Buffer payload = block.bytes.slice(0, job->block_length);
     Services& services = job->client.services;
@@ -113,7 +116,7 @@ Task<> runAttempt(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attem
         receipt = co_await stream(job, index, attempt, transfer);
     }
     if (receipt && (receipt->service != attempt->service || receipt->id != attempt->id || receipt->length != job->block_length ||
-                    receipt->sum != job->blockSum(index)))
+                    receipt->sum != job->blockSum(index) || receipt->fingerprint.has_value() != job->checked()))
         receipt = Error(Code::Corrupt, "a receipt for something else");
     attempt->finished = true;
     if (receipt) {
@@ -430,7 +433,11 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
             log::warn("written with fewer blocks than its scheme, for want of disks blocks={} of={} content={}{}", whole, all,
                       job->content.value, often.skipped());
     }
-    for (BlockJob& b : job->blocks) b.bytes = Buffer(); // attempts that still run are unwanted, and take no more of them
+    for (BlockJob& b : job->blocks) {
+        if (b.won) b.fingerprint = b.won->receipt.fingerprint;
+        else if (job->checked() && job->error.code == Code::Ok) b.fingerprint = fingerprintOf(b.bytes.span().first(b.ready));
+        b.bytes = Buffer(); // attempts that still run are unwanted, and take no more of them
+    }
     job->finished = true;
     job->release();
     job->changed.pulse();

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 #include "client/data/span_job.h"
+#include "core/data/fingerprint.h"
 
 namespace skua::client {
 
@@ -84,11 +85,14 @@ Task<Result<shard::SpanWithProofs>> SpanWriter::finish() {
     made.span.offset = job->offset;
     made.span.length = job->filled;
     made.span.geometry = job->geometry;
+    made.span.checked = job->checked();
+    std::vector<Fingerprint> prints;
     for (u32 i = 0; i < job->blocks.size(); i++) {
         const BlockJob& b = job->blocks[i];
         BlockRef ref;
         shard::Proof proof;
         ref.sum = job->blockSum(i);
+        proof.fingerprint = b.fingerprint;
         if (b.won) {
             ref.id = b.won->id;
             ref.service = b.won->service;
@@ -97,7 +101,10 @@ Task<Result<shard::SpanWithProofs>> SpanWriter::finish() {
         }
         made.span.blocks.push_back(ref);
         made.proofs.push_back(proof);
+        if (b.fingerprint) prints.push_back(*b.fingerprint);
     }
+    // The shard checks this, too. But the span may be read back before its commit.
+    if (made.span.checked && !parityFits(job->geometry.data, prints)) co_return wrongParity(job->offset);
     co_return made;
 }
 

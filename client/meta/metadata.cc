@@ -243,10 +243,23 @@ Task<Result<shard::CommitFile::Reply>> Metadata::commitFile(shard::CommitFile re
     co_return co_await commit(group, std::move(request), when);
 }
 
-Task<Result<Attributes>> Metadata::setContent(shard::SetContent request) {
+// The reservation is one of the file's shard, and tells its level.
+Task<Result<shard::KeptAsIn>> Metadata::keptAsIn(InodeId dir, std::shared_ptr<Reservation> at_shard) {
+    shard::KeptAsIn kept;
+    if (dir.none() || !at_shard || !at_shard->has(Feature::kOwnRetention)) co_return kept;
+    kept.dir = dir;
+    if (dir.shard() == at_shard->shard) co_return kept;
+    const auto policy = co_await policyOf(dir);
+    if (policy) kept.retention = policy->retention;
+    else if (policy.code() != Code::NotFound) co_return policy.error();
+    co_return kept;
+}
+
+Task<Result<Attributes>> Metadata::setContent(shard::SetContent request, InodeId dir) {
+    const ShardId shard = request.inode.shard();
+    CO_TRY(request.kept, co_await keptAsIn(dir, reservations_.find(shard, request.reservation)));
     request.locks = locks_.sessionOf(request.inode);
-    const GroupId group = groupOf(request.inode.shard());
-    CO_TRY(auto reply, co_await commit(group, std::move(request)));
+    CO_TRY(auto reply, co_await commit(groupOf(shard), std::move(request)));
     co_return reply.attributes;
 }
 
@@ -343,18 +356,21 @@ Policy inheritedPart(const shard::GetPolicy::Reply& top) {
 Task<Result<u64>> Metadata::setPolicy(InodeId dir, Policy own, bool with_files) {
     if (std::string why = geometry::objection(own); !why.empty()) co_return Error(Code::Invalid, why);
     CO_TRY(auto before, co_await getPolicy(dir));
-    Policy parent; // the root inherits from the policy that its shard was formatted with
+    Policy defaults = cluster_.defaultPolicy();
+    defaults.commit = 0; // Directories store only what somebody has set.
+    Policy parent;       // the root inherits from the policy that its shard was formatted with
     if (dir != kRoot && dir == root()) {
-        parent = geometry::inherit(inheritedPart(before), cluster_.defaultPolicy());
+        parent = geometry::inherit(inheritedPart(before), defaults);
     } else if (dir != kRoot) {
         CO_TRY(InodeId above, co_await getParent(dir));
         CO_TRY(auto of_parent, co_await getPolicy(above));
-        parent = geometry::inherit(of_parent.resolved, cluster_.defaultPolicy());
+        parent = geometry::inherit(of_parent.resolved, defaults);
     }
     shard::SetPolicy request;
     request.dir = dir;
     request.own = own;
     request.resolved = geometry::inherit(own, parent);
+    request.clears_commit = before.resolved.commit != 0;
     CO_TRY_OK(co_await leases_.mutate(groupOf(dir.shard()), request));
     policies_.clear();
     CO_TRY(const auto after, co_await getPolicy(dir));
@@ -393,6 +409,7 @@ Task<Result<>> Metadata::walkPolicy(InodeId dir, Policy parent, bool with_files,
                 shard::SetPolicy request;
                 request.dir = entry.inode;
                 request.resolved = resolved;
+                request.clears_commit = has->resolved.commit != 0;
                 auto set = co_await leases_.mutate(groupOf(entry.inode.shard()), request);
                 if (!set && set.code() != Code::NotFound) co_return set.error();
                 changed++;

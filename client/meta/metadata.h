@@ -115,7 +115,7 @@ public:
     Task<Result<>> setXattr(InodeId inode, std::string name, std::string value, shard::XattrMode mode);
     Task<Result<>> removeXattr(InodeId inode, std::string name);
     Task<Result<shard::CommitFile::Reply>> commitFile(shard::CommitFile request, Commit when = Commit::kNow);
-    Task<Result<Attributes>> setContent(shard::SetContent request);
+    Task<Result<Attributes>> setContent(shard::SetContent request, InodeId dir); // The old content gets the retention of `dir`.
     Task<Result<Attributes>> editContent(shard::EditContent request);
     Task<Result<shard::EditContent::Reply>> edit(shard::EditContent request); // the same, with the whole reply
     Task<Result<Done>> fold(shard::FoldContent request);
@@ -135,7 +135,7 @@ public:
     Task<Result<std::vector<shard::PastEntry>>> listPast(InodeId dir);
     // A removed name names its inode again; directories through the coordinator.
     Task<Result<InodeId>> undelete(InodeId dir, std::string name, Wall until, InodeId inode, InodeId to_dir, std::string to_name);
-    Task<Result<Attributes>> restoreContent(InodeId inode, Wall until);
+    Task<Result<Attributes>> restoreContent(InodeId inode, Wall until, InodeId dir);
     Task<Result<>> purgeEntry(InodeId dir, std::string name, Wall until);
     Task<Result<>> purgeContent(InodeId inode, Wall until);
 
@@ -152,6 +152,7 @@ public:
     Task<Result<u64>> setPolicy(InodeId dir, Policy own, bool with_files = false);
 
 private:
+    Task<Result<shard::KeptAsIn>> keptAsIn(InodeId dir, std::shared_ptr<Reservation> at_shard);
     // Sends a request that makes an inode, with a new id. It takes another one if the reservation has expired.
     template <class R>
     Task<Result<Attributes>> makeHere(R request, InodeType type);

@@ -264,8 +264,10 @@ Task<Result<InodeId>> Metadata::undelete(InodeId dir, std::string name, Wall unt
     co_return reply.inode;
 }
 
-Task<Result<Attributes>> Metadata::restoreContent(InodeId inode, Wall until) {
+Task<Result<Attributes>> Metadata::restoreContent(InodeId inode, Wall until, InodeId dir) {
     shard::RestoreContent request{inode, until};
+    CO_TRY(const NewId any, co_await reservations_.take(inode.shard()));
+    CO_TRY(request.kept, co_await keptAsIn(dir, any.from));
     CO_TRY(auto reply, co_await leases_.mutate(groupOf(inode.shard()), request));
     co_return reply.attributes;
 }

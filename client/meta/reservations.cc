@@ -69,6 +69,7 @@ Task<> Reservations::fetch(ShardId shard) {
         *made = {
             .shard = shard, .id = reply->reservation, .next = reply->first, .end = reply->first + reply->count, .kept = asked};
         made->first = reply->first;
+        made->level = reply->level;
     }
     if (reply && wantsKeys_) {
         const auto keyed = co_await fetchKeys(made);

@@ -14,6 +14,7 @@
 #include <memory>
 #include <optional>
 #include "client/meta/session.h"
+#include "core/base/features.h"
 #include "core/net/group_caller.h"
 #include "shard/messages.h"
 
@@ -29,6 +30,8 @@ struct Reservation {
     bool gone = false;                // it ended: nothing written under it can be committed any more, but read back for a day
     u64 first = 0;                    // counter
     shard::GetWriteKey::Reply keys{}; // only if the client's key has limits
+    u32 level = 0;                    // of the shard, if it is 12 or more
+    bool has(Feature feature) const { return level >= levelFor(feature); }
 };
 
 // Blocks that were written under one id, for whom it turns out that nobody commits them (Client::giveUp()).

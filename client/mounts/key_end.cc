@@ -33,7 +33,7 @@ Task<> warnOfKeyEnd(Process& process, std::shared_ptr<Event> ended) {
         const std::optional<KeyEnd> end = co_await askKeyEnd(process.client(), key.version);
         const Wall now = process.client().clock.wall();
         if (end && end->soon(now))
-            log::warn("its key ends soon, and uncommitted changes are lost then key={} why=\"{}\"", end->name, end->text(now));
+            log::warn("its key ends soon, and nothing can be committed then key={} why=\"{}\"", end->name, end->text(now));
         const u64 pause = end ? std::clamp(timeLeft(*end, now) / 2, kLeastPauseNs, kMostPauseNs) : kMostPauseNs;
         auto waiting = ended->wait(process.ring(), pause);
         over = co_await waiting;
@@ -51,7 +51,7 @@ std::string KeyEnd::text(Wall now) const {
             "`skua admin key show {0}` prints.",
             name, left);
     return fmt::format(
-        "The key '{0}' expires in {1}. Replace its file by the one that `skua admin key rotate {0} --expires 90d` prints.", name,
+        "The key '{0}' expires in {1}. An administrator can extend it with `skua admin key extend {0} --expires 90d`.", name,
         left);
 }
 

@@ -108,7 +108,7 @@ Task<> renewEtag(Client& client, Attributes old, ContentId anew) {
     co_return Ok{};
 }
 
-Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, Pace& pace) {
+Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, Pace& pace, InodeId dir) {
     PacedSource source(reader, pace);
     CO_TRY_OK(co_await appendAll(writer, source));
     shard::SetContent set;
@@ -119,7 +119,7 @@ Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, 
     for (;;) {
         CO_TRY(set.content, co_await writer.finish());
         set.reservation = writer.reservation();
-        const auto done = co_await client.metadata.setContent(set);
+        const auto done = co_await client.metadata.setContent(set, dir);
         if (done) break;
         if (done.code() != Code::Expired) co_return done.error();
         CO_TRY(const bool again, co_await writer.renew());
@@ -152,7 +152,7 @@ Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     if (fine) co_return false;
     if (all.options.dry) co_return true;
     FileWriter writer(client, policy, inode.shard());
-    const auto done = co_await copyAnew(client, *reader, writer, all.pace);
+    const auto done = co_await copyAnew(client, *reader, writer, all.pace, dir);
     if (!done && done.code() != Code::OutcomeUnknown) co_await writer.giveUp();
     CO_TRY_OK(done);
     const ContentId old = reader->content();

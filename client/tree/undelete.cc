@@ -130,7 +130,7 @@ Task<Result<>> restoreVersion(FileSystem& fs, ChosenVersion chosen, Place to) {
     const bool same_file = to.exists() && to.attributes->inode == version.inode;
     if (!isEntry(version)) {
         if (!same_file) co_return co_await copyVersion(fs, version, to);
-        CO_TRY_OK(co_await metadata.restoreContent(version.inode, version.until));
+        CO_TRY_OK(co_await metadata.restoreContent(version.inode, version.until, to.dir));
         co_return Ok{};
     }
     if (same_file) co_return Ok{};

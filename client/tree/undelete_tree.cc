@@ -157,7 +157,7 @@ private:
     Task<Result<bool>> restoreName(PastName name) {
         const shard::PastEntry& version = name.version;
         Result<bool> existed = true;
-        if (plan_.given) existed = co_await turnBack(version, !name.taken);
+        if (plan_.given) existed = co_await turnBack(name.dir, version, !name.taken);
         if (existed && !*existed) {
             result_.left += !name.taken;
             co_return false;
@@ -173,7 +173,7 @@ private:
 
     // False: the inode was made after the given moment. With `content`, a file without names gets the content that it had then.
     // An inode that was renamed since comes back under its later name, because a rename leaves no past version.
-    Task<Result<bool>> turnBack(shard::PastEntry version, bool content) {
+    Task<Result<bool>> turnBack(InodeId dir, shard::PastEntry version, bool content) {
         if (!version.attributes) { CO_TRY(version.attributes, co_await metadata_.getAttr(version.inode)); }
         const Attributes& now = *version.attributes;
         const Wall moment{plan_.removal.began.wall};
@@ -184,7 +184,7 @@ private:
         Wall until;
         for (const shard::PastContent& one : past.contents)
             if (one.until >= moment) until = one.until;
-        if (until != Wall{}) { CO_TRY_OK(co_await metadata_.restoreContent(version.inode, until)); }
+        if (until != Wall{}) { CO_TRY_OK(co_await metadata_.restoreContent(version.inode, until, dir)); }
         co_return true;
     }
 

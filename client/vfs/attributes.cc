@@ -66,6 +66,7 @@ Task<Result<>> resize(Vfs& vfs, NodePtr node, u64 size, bool commit) {
     if (size <= content.size()) vfs.space.release(*node, size);
     content.truncate(size, vfs.now());
     vfs.attributes.changedHere(node);
+    vfs.timedCommits.changed(node);
     if (!commit || node->pending()) co_return Ok{};
     co_return co_await vfs.commits.publishLocked(node);
 }
@@ -176,6 +177,7 @@ Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
     if (node->oursAlone() || (node->exclusive && node->uses.handles() > 0)) {
         setHere(vfs_, node, set);
         changedHere(node);
+        vfs_.timedCommits.changed(node);
         co_return Ok{};
     }
     CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(set));

@@ -121,8 +121,11 @@ Task<Result<>> writeNode(Vfs& vfs, const Call& call, NodePtr node, LockUser user
     if (done) done = node->content->write(what.offset, what.bytes, what.append, vfs.now(), std::move(copy));
     if (!was_dirty) vfs.attributes.changedHere(node);
     CO_TRY_OK(done);
+    node->writes.begin(what.continues);
+    vfs.timedCommits.changed(node, what.append);
     locked.unlock();
     (void)co_await vfs.commits.pour(node);
+    if (what.continues) node->writes.end(vfs.clock.now().value);
     if (what.sync) done = co_await syncNode(vfs, call, node);
     co_return done;
 }
@@ -149,6 +152,7 @@ Task<Result<>> allocate(Vfs& vfs, const Call& call, NodePtr node, int mode, u64 
     if (mode & (FALLOC_FL_PUNCH_HOLE | FALLOC_FL_ZERO_RANGE)) node->content->zero(offset, length, vfs.now());
     if (!(mode & FALLOC_FL_KEEP_SIZE) && end > node->content->size()) node->content->grow(end, vfs.now());
     vfs.attributes.changedHere(node);
+    vfs.timedCommits.changed(node);
     co_return Ok{};
 }
 
@@ -228,6 +232,7 @@ void File::begin(const Call& call, NodePtr node, int flags) {
     opener_ = call.pid();
     number_ = ++vfs_.lastFile;
     vfs_.openFiles.insert(number_);
+    if (!readOnly()) vfs_.timedCommits.opened(node_, appends());
 }
 
 const NodePtr& File::opened() const {

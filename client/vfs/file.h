@@ -6,7 +6,7 @@
 // before it is closed, except those whose Call is gone: these hold the node, and may go on after the object has ended.
 //
 // NotPermitted: the file was not opened for that. Writes are durable, and other clients see them, after sync() or close(). These
-// also report errors that are noticed late.
+// also report errors that are noticed late. The policy `commit` can make that happen sooner (commit/timed_commits.h).
 #pragma once
 
 #include <fcntl.h>
@@ -21,6 +21,7 @@ public:
         u64 offset = 0;
         std::span<const u8> bytes; // readable until the call has ended; they may change once it is gone
         bool append = false, sync = false;
+        bool continues = false; // This may be a part of a program's write, and not the last one.
     };
 
     explicit File(Vfs& vfs) : vfs_(vfs) {}
@@ -41,8 +42,8 @@ public:
     // `former`: the bytes are for a cache, see Content::readFormer().
     Task<Result<std::vector<Buffer>>> read(const Call& call, u64 offset, u64 size, int flags, bool check, bool former = false);
     // Writes all of the bytes. With O_APPEND they go to the end, as on Linux.
-    Task<Result<>> pwrite(const Call& call, u64 offset, std::span<const u8> bytes) {
-        return write(call, {offset, bytes, appends(), (flags_ & O_DSYNC) != 0});
+    Task<Result<>> pwrite(const Call& call, u64 offset, std::span<const u8> bytes, bool continues = false) {
+        return write(call, {offset, bytes, appends(), (flags_ & O_DSYNC) != 0, continues});
     }
     Task<Result<>> write(const Call& call, Write what);
     Task<Result<>> truncate(Call& call, u64 size);

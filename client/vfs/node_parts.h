@@ -59,6 +59,21 @@ private:
     bool told_ = false;
 };
 
+// WriteParts: whether a program may be in the middle of a write that reaches the library in parts.
+class WriteParts {
+public:
+    static constexpr u64 kNextPartWithin = kSecond;
+
+    void begin(bool continues) { until_ = continues ? ~u64{0} : 0; }
+    void end(u64 now) { until_ = std::min(until_, now + kNextPartWithin); }
+    bool unfinished(u64 now) const { return now < until_; }
+
+    bool overdue = false; // A timed commit waits for the last part.
+
+private:
+    u64 until_ = 0;
+};
+
 // Deferred: attributes that go to the servers with the next commit of the file.
 class Deferred {
 public:

@@ -144,6 +144,10 @@ void Nodes::unhint(InodeId dir, const std::string& name) {
     if (!node) return;
     std::erase_if(node->used_, [&](const Node::Used& u) { return u.name == Name{dir, name}; });
     forgetHint({dir, name}, *node);
+    if (node->dir != dir || node->name != name || node->used_.empty()) return;
+    // Policies and messages follow a name that the file still has.
+    node->dir = node->used_.back().name.dir;
+    node->name = node->used_.back().name.name;
 }
 
 void Nodes::unhint(const NodePtr& node) {

@@ -98,6 +98,8 @@ public:
     std::shared_ptr<Content> content; // regular files that are open, or not committed yet
     std::optional<u64> holdDue;       // when to ask the shard again to keep the open file; none: it was never asked
     Errors errors;
+    u64 commitPolicy = 0; // commit/timed_commits.h
+    WriteParts writes;
 
     std::shared_ptr<LocksOfFile> locks; // null: nobody has asked for any since it was opened
     u32 locking = 0;                    // requests for locks that are under way

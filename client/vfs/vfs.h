@@ -16,6 +16,7 @@
 #include "client/vfs/commit/commits.h"
 #include "client/vfs/commit/directory_holds.h"
 #include "client/vfs/commit/losses.h"
+#include "client/vfs/commit/timed_commits.h"
 #include "client/vfs/front.h"
 #include "client/vfs/locks/closed_holders.h"
 #include "client/vfs/names.h"
@@ -58,6 +59,7 @@ public:
     AttributeCache attributes{*this};
     Names names{*this};
     Commits commits{*this, stop_};
+    TimedCommits timedCommits{*this, stop_};
     AccessTimes accessTimes{*this, stop_};
     SpaceAccount space{*this, stop_};
     DirectoryHolds directoryHolds{*this};

@@ -44,6 +44,9 @@ enum class Feature : u32 {
     kObjects = 10, // Shards keep uploads, list names in the order of their bytes, and check the conditions of writes.
 
     kSnapshots = 11, // Volumes can have snapshots.
+
+    kCheckedParity = 12, // Shards check the parity of new spans, and the scrub checks that of older ones.
+    kOwnRetention = 12,  // An overwritten content gets the retention of its directory.
 };
 
 constexpr u32 levelFor(Feature feature) { return static_cast<u32>(feature); }

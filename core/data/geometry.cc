@@ -131,6 +131,7 @@ Policy inherit(const Policy& own, const Policy& parent) {
     if (own.span) p.span = own.span;
     if (own.inline_most) p.inline_most = own.inline_most;
     if (own.retention) p.retention = own.retention;
+    if (own.commit) p.commit = own.commit;
     if (!own.disk_class.empty()) p.disk_class = own.disk_class;
     if (!own.quota_root.none()) p.quota_root = own.quota_root;
     // The limits of a quota stay with the directory that it is set on.

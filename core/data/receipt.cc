@@ -13,6 +13,7 @@ std::string covered(const Receipt& r) {
     wire::encode(r.id, bytes);
     wire::encode(r.length, bytes);
     wire::encode(r.sum, bytes);
+    if (r.fingerprint) wire::encode(*r.fingerprint, bytes);
     return bytes;
 }
 

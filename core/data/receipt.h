@@ -9,7 +9,7 @@
 
 namespace skua {
 
-// Fills in receipt.mac: over service, incarnation, id, length and sum.
+// Fills in receipt.mac: over service, incarnation, id, length, sum and fingerprint.
 void sealReceipt(const MacKey& service_key, Receipt& receipt);
 bool receiptHolds(const MacKey& service_key, const Receipt& receipt);
 

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 #include <vector>
 #include "core/base/fields.h"
@@ -38,6 +39,8 @@ struct BlockId {
 using Mac = std::array<u8, 16>; // HMAC-SHA256, truncated
 using ReadKey = Mac;            // of a content: lets its blocks be read (docs/architecture.md)
 
+using Fingerprint = std::array<u8, 32>; // core/data/fingerprint.h
+
 // Says that a block service has this block, whole and durable. Mac over the rest by the service's
 // receipt key (derived from the cluster key and the service id).
 struct Receipt {
@@ -47,7 +50,9 @@ struct Receipt {
     u32 length = 0; // bytes of data, whole pages
     u64 sum = 0;    // the block's sum (core/data/checksum.h)
     Mac mac{};
-    FIELDS(service, incarnation, id, length, sum, mac)
+    std::optional<Fingerprint> fingerprint{}; // of the bytes that the service has received, if the writer asked for it
+    FIELDS(service, incarnation, id, length, sum, mac, fingerprint)
+    GROWN(12, 6)
 };
 
 // Where a block of a span is. service 0 and id 0: left out at the commit, owed by repair.
@@ -82,8 +87,9 @@ struct SpanRecord {
     std::vector<BlockRef> blocks; // data blocks first, then parity; none in a hole
     u32 skipped = 0, shown = 0;   // both 0: the row shows the whole span
     bool repeats = false;         // an earlier row has the same blocks; counts and repairs use only that one
-    FIELDS(offset, length, hole_length, geometry, blocks, skipped, shown, repeats)
-    GROWN(5, 5)
+    bool checked = false;         // the commit or the scrub has found that the parity belongs to the data
+    FIELDS(offset, length, hole_length, geometry, blocks, skipped, shown, repeats, checked)
+    GROWN(5, 5, 12, 8)
     bool partial() const { return shown != 0; }
     u64 bytes() const { return geometry.hole() ? hole_length : partial() ? shown : length; }
     u64 end() const { return offset + bytes(); }
@@ -143,6 +149,8 @@ struct SchemeStep {
     u8 data = 0, parity = 0;
     FIELDS(up_to, data, parity)
 };
+// Values of Policy::commit. A larger one is the time in ns after which all changes of an open file are committed.
+inline constexpr u64 kCommitOnClose = 1, kCommitAppends = 2;
 // Zero or empty: inherited.
 struct Policy {
     std::vector<SchemeStep> scheme;
@@ -153,8 +161,9 @@ struct Policy {
     std::string disk_class;
     u64 quota_bytes = 0, quota_entries = 0;
     InodeId quota_root{}; // the directory whose quota applies; its own policy has the limits
-    FIELDS(scheme, cell, span, inline_most, retention, disk_class, quota_bytes, quota_entries, quota_root)
-    GROWN(5, 8)
+    u64 commit = 0;       // when open files are committed; if no directory says, the map's policy does, or kCommitOnClose
+    FIELDS(scheme, cell, span, inline_most, retention, disk_class, quota_bytes, quota_entries, quota_root, commit)
+    GROWN(5, 8, 12, 9)
 };
 
 } // namespace skua

@@ -161,7 +161,7 @@ std::string explain(Refusal refusal) {
     switch (refusal) {
         case Refusal::kNone: break;
         case Refusal::kRevoked: return "is revoked, or a rotation has replaced it";
-        case Refusal::kExpired: return "has expired";
+        case Refusal::kExpired: return "has expired, and works again after `skua admin key extend`";
         case Refusal::kUnnamed: return "is not a named key, which this cluster demands; `skua admin key add` makes one";
         case Refusal::kRetired: return "comes from a cluster key that is retired";
         case Refusal::kSuspended: return std::string(kIsSuspended) + " until an administrator runs `skua admin key resume`";

@@ -47,17 +47,44 @@ constexpr u32 levelOf(const T& v) {
     return level;
 }
 
+// Clients of earlier releases work without the fields of this level, so replies to them leave those out.
+constexpr bool hasOptionalFields(u32 level) { return level == 12; }
+
+// Gives their defaults to the optional fields that a peer of that protocol does not know.
+template <class T>
+void dropOptionalFields([[maybe_unused]] T& v, [[maybe_unused]] u32 protocol) {
+    if constexpr (!mayNeedMore<T>() || WidenedId<T>) return;
+    else if constexpr (Vector<T>) {
+        for (auto& e : v) dropOptionalFields(e, protocol);
+    } else if constexpr (Optional<T>) {
+        if (v) dropOptionalFields(*v, protocol);
+    } else if constexpr (Variant<T>) {
+        std::visit([protocol](auto& m) { dropOptionalFields(m, protocol); }, v);
+    } else {
+        v.fields([protocol](auto&... f) { (dropOptionalFields(f, protocol), ...); });
+        if constexpr (Grown<T>)
+            eachLateField(v, [protocol](auto& field, const auto& fresh, u32 since) {
+                if (since > protocol && hasOptionalFields(since)) field = fresh;
+            });
+    }
+}
+
 // Of an encoded reply to the request of a service (its variant) with this tag.
 template <class V>
 struct RepliesOf;
 template <class... M>
 struct RepliesOf<std::variant<M...>> {
-    static u32 levelOf(u8 tag, std::string_view bytes) {
+    // Drops the optional fields that a peer of that protocol does not know, and returns the level that the rest needs.
+    static u32 fit(u8 tag, std::string& bytes, u32 protocol) {
         u32 level = kOldestLevel;
         const auto of = [&]<class Reply>(std::type_identity<Reply>) {
             Reply reply{};
-            if constexpr (mayNeedMore<Reply>())
-                if (decode(bytes, reply)) level = wire::levelOf(reply);
+            if constexpr (mayNeedMore<Reply>()) {
+                if (!decode(bytes, reply) || (level = wire::levelOf(reply)) <= protocol) return;
+                dropOptionalFields(reply, protocol);
+                bytes = encode(reply);
+                level = wire::levelOf(reply);
+            }
         };
         (void)((M::kTag == tag && (of(std::type_identity<typename M::Reply>{}), true)) || ...);
         return level;

@@ -28,6 +28,14 @@ Task<Result<>> write(Mount&, Request& request, FileHandle* handle, vfs::File::Wr
     co_return Ok{};
 }
 
+// The kernel does not say whether a request is the last one of a write. It splits a write after 1 MiB, and also after a first
+// page that it has only a part of.
+bool mayContinue(u64 offset, u64 size, bool cached) {
+    static const auto kKernelPage = static_cast<u64>(::getpagesize());
+    constexpr u64 kLongestRequest = 1u << 20;
+    return size + kKernelPage > kLongestRequest || (cached && offset % kKernelPage != 0 && (offset + size) % kKernelPage == 0);
+}
+
 Task<Result<>> fallocate(Mount&, Request& request, FileHandle* handle, int mode, u64 offset, u64 length) {
     return handle->fallocate(request, mode, offset, length);
 }
@@ -56,6 +64,7 @@ void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t o
     if (Queue::asked().written) bytes = Queue::asked().written;
     vfs::File::Write what{static_cast<u64>(offset), {reinterpret_cast<const u8*>(bytes), size}};
     what.append = handle.appends() && !fi->writepage;
+    what.continues = what.append && mayContinue(what.offset, size, !handle.direct() && !handle.uncached);
     // O_SYNC, O_DSYNC or -o sync. For direct writes, the kernel sends no FSYNC.
     what.sync = (handle.direct() || handle.uncached) && !fi->writepage && (fi->flags & O_DSYNC);
     serve(req, write, &handle, what);

@@ -13,7 +13,9 @@ void handOut(Mount& mount, FileHandle& handle, fuse_file_info& fi, bool begins_e
     const NodePtr& node = handle.node();
     handle.listed.emplace(mount.openFiles, handle.number(), handle);
     const bool alone = node->uses.handles() == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
-    if (mount.directIo && (node->uses.direct() > 0 || alone)) handle.bypassCache();
+    // Without its cache, the kernel splits a writev() at places that nobody can recognise, and a timed commit could come between.
+    const bool log = handle.appends() && node->commitPolicy >= kCommitAppends;
+    if (mount.directIo && (node->uses.direct() > 0 || (alone && !log))) handle.bypassCache();
     kernel(node).editors += handle.edits();
     if ((fi.flags & O_ACCMODE) != O_WRONLY) node->content->keepFormer();
     const std::optional<u64> large = mount.options.direct_read;

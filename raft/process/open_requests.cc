@@ -22,11 +22,12 @@ bool refusesKey(const Error& error) {
 } // namespace
 
 u64 OpenRequests::open(const net::Message& request, net::Reply reply) {
-    Open one{std::move(reply), 0, {}};
+    Open one{std::move(reply), 0, 0, {}};
     if (request.kind == net::Kind::kHost) {
         one.act = actIfOneOf<MoveLeader, RecoverGroup>(request.body);
     } else if (const std::string_view body = net::bodyIn(request.body); !body.empty()) {
-        one.tag = static_cast<u8>(body[0]);
+        one.tag = one.answer_tag = static_cast<u8>(body[0]);
+        if (kinds_.answerTag && one.reply.protocol() < kProtocol) one.answer_tag = kinds_.answerTag(body);
         one.act = one.tag >= backup::kFirstTag ? actOfBackups(body) : kinds_.actOf(body);
     }
     open_.emplace(++lastToken_, std::move(one));
@@ -51,8 +52,8 @@ void OpenRequests::answer(Effects& due) {
 void OpenRequests::answer(Open& open, net::GroupReply& reply) {
     audit(open, reply.error);
     // A client of an older protocol is told that it must be upgraded, in place of an answer that it could not read.
-    if (open.reply.protocol() < kProtocol)
-        if (const u32 needed = kinds_.answerLevel(open.tag, reply.body.value); needed > open.reply.protocol())
+    if (const u32 protocol = open.reply.protocol(); protocol < kProtocol && reply.error.code == Code::Ok)
+        if (const u32 needed = kinds_.fitAnswer(open.answer_tag, reply.body.value, protocol); needed > protocol)
             reply = {reply.age, open.reply.tooNew(needed), {}};
     open.reply.send({net::Kind::kGroup, wire::encode(reply), {}});
 }

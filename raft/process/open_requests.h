@@ -13,10 +13,11 @@ namespace skua::raft {
 
 // What a host must know of its role's requests, without knowing their types.
 struct RequestKinds {
-    // What an encoded answer to the request with this tag needs of who hears it (core/wire/level.h).
-    u32 (*answerLevel)(u8 tag, std::string_view answer) = nullptr;
+    // Adapts an encoded answer to an older protocol, and returns the level that it still needs (core/wire/level.h).
+    u32 (*fitAnswer)(u8 tag, std::string& answer, u32 protocol) = nullptr;
     std::string_view (*nameOf)(u8 tag) = nullptr;
     Act (*actOf)(std::string_view request) = nullptr;
+    u8 (*answerTag)(std::string_view request) = nullptr; // only if a request can have the answer of another
 };
 
 class OpenRequests {
@@ -31,7 +32,7 @@ public:
 private:
     struct Open {
         net::Reply reply;
-        u8 tag = 0;
+        u8 tag = 0, answer_tag = 0;
         Act act;
     };
     void answer(Open& open, net::GroupReply& reply);

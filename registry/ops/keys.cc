@@ -1,4 +1,4 @@
-// AddKey, RotateKey, RevokeKey, ResumeKeys, RaiseKeySettings, ExpireKeys: changes of the list of named keys (registry/keys.h).
+// AddKey, RotateKey, ExtendKey and the other changes of the list of named keys (registry/keys.h).
 #include "registry/keys.h"
 
 #include <fmt/format.h>
@@ -20,7 +20,9 @@ Result<net::KeyRow> keyNamed(const Context& c, const std::string& name) {
 Result<net::KeyRow> livingKey(const Context& c, const std::string& name) {
     TRY(net::KeyRow key, keyNamed(c, name));
     if (key.ended())
-        return Error(Code::Conflict, "the key '" + name + "' is revoked or has expired; `skua admin key add` makes a new one");
+        return Error(Code::Conflict,
+                     "the key '" + name + "' is revoked or has expired; `skua admin key add` makes a new one" +
+                         (key.state == net::KeyState::kExpired ? ", and `skua admin key extend` renews this one" : ""));
     return key;
 }
 
@@ -80,6 +82,19 @@ Result<ChangedKey> apply(Context& c, const RotateKey& op) {
     key.previous_until = op.keep_ns == 0 ? Wall{} : after(c.now.wall, op.keep_ns);
     TRY_OK(setSecret(c, key, op.secret));
     if (op.lives_ns) key.expires = *op.lives_ns == 0 ? Wall{} : after(c.now.wall, *op.lives_ns);
+    return stored(c, std::move(key));
+}
+
+template <>
+Result<ChangedKey> apply(Context& c, const ExtendKey& op) {
+    TRY(net::KeyRow key, keyNamed(c, op.name));
+    const bool retired = key.generation < keys::settingsOf(c.rows).oldest;
+    if (key.state == net::KeyState::kRevoked || retired)
+        return Error(Code::Conflict, fmt::format("the key '{}' {}; `skua admin key add` makes a new one", op.name,
+                                                 retired ? "comes from a cluster key that is retired" : "is revoked"));
+    if (key.state == net::KeyState::kExpired) key.state = net::KeyState::kActive;
+    if (key.previous_until <= c.now.wall) key.previous = 0;
+    key.expires = op.lives_ns == 0 ? Wall{} : after(c.now.wall, op.lives_ns);
     return stored(c, std::move(key));
 }
 

@@ -159,9 +159,10 @@ public:
         TRY_OK(change(op.dir));
         const auto row = Inodes::get(r_.rows, {op.dir});
         if (!row || !row->directory) return Ok{};
-        TRY_OK(mayChange(row->directory->own, op.own.value_or(row->directory->own)));
+        const SetPolicy set = keepingCommit(op, row->directory->own, row->directory->resolved);
+        TRY_OK(mayChange(row->directory->own, set.own.value_or(row->directory->own)));
         // Only a directory's own limits count. New directories have copied those of their parent, and clients clear them.
-        Policy resolved = inherit(op.resolved, r_.config.policy);
+        Policy resolved = inherit(set.resolved, r_.config.policy);
         resolved.quota_bytes = row->directory->resolved.quota_bytes;
         resolved.quota_entries = row->directory->resolved.quota_entries;
         return mayChange(row->directory->resolved, resolved);
@@ -175,7 +176,7 @@ public:
     Result<> operator()(
         const Among<Fate, ServiceContents, FindGarbage, TakeGarbage, TakeRepairs, TakeMoves, OfferBlocks, AdoptBlocks,
                     ReplaceBlock, DoneGarbage, RetireService, Deliver, Step, Purge, Delivered, ReportQuota, FreeSooner,
-                    SetShardCount, RankVolumes, OrderDirectory, Freeze, Cut, DropSnapshot> auto&) {
+                    SetShardCount, RankVolumes, OrderDirectory, Freeze, Cut, DropSnapshot, RecordParity> auto&) {
         return net::needsClusterKey();
     }
 

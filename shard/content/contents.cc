@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "core/base/probe.h"
+#include "core/data/fingerprint.h"
 #include "core/data/geometry.h"
 #include "core/data/receipt.h"
 #include "shard/content/patches.h"
@@ -10,6 +11,7 @@
 #include "shard/content/span_rows.h"
 #include "shard/names/expiry.h"
 #include "shard/names/holds.h"
+#include "shard/names/policy.h"
 #include "shard/snapshots/saving.h"
 #include "shard/space/totals.h"
 
@@ -29,6 +31,27 @@ std::vector<BlockId> idsOf(const std::vector<SpanWithProofs>& spans) {
         for (const BlockRef& b : s.span.blocks)
             if (b.service.value != 0) ids.push_back(b.id);
     return ids;
+}
+
+Result<> checkParity(const SpanWithProofs& s) {
+    std::vector<Fingerprint> prints;
+    for (const Proof& proof : s.proofs) {
+        if (!proof.fingerprint) return badSpan(s.span, "a block has no fingerprint");
+        prints.push_back(*proof.fingerprint);
+    }
+    return parityFits(s.span.geometry.data, prints) ? Result<>(Ok{}) : wrongParity(s.span.offset);
+}
+
+// A file does not know its directories, so the client names one. If that is in another shard, the client must be believed. A key
+// that may not purge then cannot go below the cluster's retention.
+Policy retentionFor(const Context& ctx, const Inode& file, const KeptAsIn& kept) {
+    const auto dir = kept.dir.none() ? std::nullopt : Inodes::get(ctx.rows, {kept.dir});
+    if (dir && dir->directory && dir->volume == file.volume) return dir->directory->resolved;
+    Policy told;
+    told.retention = kept.retention;
+    const bool may_shorten = !ctx.limits || ctx.limits->has(net::Right::kPurge);
+    const bool believed = kept.retention != 0 && (may_shorten || retentionOf(told) > retentionOf(ctx.config.policy));
+    return believed ? told : ctx.config.policy;
 }
 
 // Removes some spans of a content that nobody names any more. True: more are left.
@@ -99,7 +122,7 @@ Result<PastContentRow> loadPast(const Context& ctx, InodeId inode, Wall until) {
 // --- checks -----------------------------------------------------------------------------------------------
 
 Result<> checkProof(const Reading& r, const BlockRef& b, u32 length, const Proof& proof) {
-    const Receipt receipt{b.service, proof.incarnation, b.id, length, b.sum, proof.mac};
+    const Receipt receipt{b.service, proof.incarnation, b.id, length, b.sum, proof.mac, proof.fingerprint};
     const auto named = [&] { return "block " + std::to_string(b.id.n) + " on service " + std::to_string(b.service.value); };
     if (!r.keys.any([&](const net::Generation& one) { return receiptHolds(one.receiptKey(b.service), receipt); })) {
         if (r.keys.inUse().number() > 0)
@@ -134,6 +157,7 @@ Result<> checkProofs(const Reading& r, const std::vector<SpanWithProofs>& spans,
         if (lost > 0 && present - lost < s.span.geometry.data)
             return Error(Code::Stale,
                          "span at " + std::to_string(s.span.offset) + ": too many of its disks are dead; write it anew");
+        if (s.span.checked) TRY_OK(checkParity(s));
     }
     return Ok{};
 }
@@ -247,12 +271,11 @@ Result<> make(Context& ctx, ReservationId id, const NewContent& c, Inode& inode)
 
 // --- and goes -------------------------------------------------------------------------------------------------
 
-void toPast(Context& ctx, InodeId id, const Inode& inode) {
+void toPast(Context& ctx, InodeId id, const Inode& inode, const KeptAsIn& kept) {
     if (inode.content.none()) return;
     snapshots::keepContentOf(ctx, id);
     if (inode.size == 0) return dieWith(ctx, inode);
-    // The inode does not know its directory (it may have several), so the shard's own policy decides.
-    const expiry::Fate fate = expiry::fateOf(ctx, ctx.config.policy);
+    const expiry::Fate fate = expiry::fateOf(ctx, retentionFor(ctx, inode, kept));
     const Wall until = ctx.now.wall;
     PastContentRow row{inode.content,      inode.generation, inode.size,      inode.stored, inode.mtime,
                        inode.inline_bytes, fate.purge,       fate.not_before, {},           inode.apart};
@@ -262,10 +285,10 @@ void toPast(Context& ctx, InodeId id, const Inode& inode) {
     totals::add(ctx, {.past_bytes = static_cast<i64>(row.stored)}, row.volume);
 }
 
-Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode) {
+Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode, const KeptAsIn& kept) {
     TRY(PastContentRow row, loadPast(ctx, id, until));
     erasePast(ctx, id, until, row, true);
-    toPast(ctx, id, inode);
+    toPast(ctx, id, inode, kept);
     inode.content = row.content;
     inode.generation = row.generation;
     inode.size = row.size;

@@ -24,7 +24,8 @@ constexpr u64 stagedFor(const ReservationRow& r) { return r.seconds ? r.seconds 
 inline constexpr u32 kMostGarbage = 4'096; // rows in one TakeGarbage, DoneGarbage, Fate, ReportBad
 
 // --- checks -----------------------------------------------------------------------------------------------
-// The leader's, before it proposes: every block that is there has a receipt by its service. Stale: the disk that gave one
+// The leader's, before it proposes: every block that is there has a receipt by its service, and the parity of a `checked` span
+// fits its data (else Corrupt). Stale: the disk that gave one
 // has appeared on another server since (another incarnation), perhaps as a copy without this block: write it anew.
 Result<> checkProofs(const Reading&, const std::vector<SpanWithProofs>&, u32 most_spans = kMaxSpansPerCommit);
 Result<> checkProof(const Reading&, const BlockRef&, u32 length, const Proof&);
@@ -45,9 +46,9 @@ Result<> fold(Context&, const FoldContent&, Inode& inode);
 
 // --- and goes -------------------------------------------------------------------------------------------------
 // What the inode names now becomes a past content (an empty one just goes). Then give it another.
-void toPast(Context&, InodeId, const Inode&);
+void toPast(Context&, InodeId, const Inode&, const KeptAsIn&);
 // The past content of that time becomes current; the current one takes its place in the past.
-Result<> restore(Context&, InodeId, Wall until, Inode& inode);
+Result<> restore(Context&, InodeId, Wall until, Inode& inode, const KeptAsIn&);
 // The inode is dead: its current content and its past ones go, in bounded steps.
 void inodeDied(Context&, InodeId, const Inode&);
 // A content that no inode has goes, likewise.

@@ -73,7 +73,8 @@ Result<ReserveIds::Reply> make(Context& ctx, const ReserveIds& op) {
     Reservations::put(ctx.rows, {id}, row);
     expiry::file(ctx, Due::at(until), ExpiryKind::kReservation, id.value);
     // Replicas store this answer, and during a rotation they may use different keys.
-    if (ctx.now.has(Feature::kVolumes)) return ReserveIds::Reply{id, first, count, {}};
+    if (ctx.now.has(Feature::kVolumes))
+        return ReserveIds::Reply{id, first, count, {}, ctx.now.has(Feature::kCheckedParity) ? ctx.now.level : 0};
     const ContentId of_first = ContentId::make(first, ctx.config.shard);
     return ReserveIds::Reply{id, first, count, readKeyOf(ctx.keys.readKeyKey(), of_first)};
 }

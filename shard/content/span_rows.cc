@@ -18,12 +18,13 @@ void SpanRowsOf::finish() {
     }
 }
 
-void SpanRowsOf::setBlocks(const SpanRecord& s, const std::vector<BlockRef>& blocks) {
+void SpanRowsOf::setBlocks(const SpanRecord& s, const std::vector<BlockRef>& blocks, bool checked) {
     std::vector<SpanRecord> all = s.partial() ? rowsOfBlocks(ctx_.rows, content_, s) : std::vector{s};
     if (auto kept = snapshots::keptSpanOf(ctx_.rows, content_, s)) all.push_back(std::move(*kept));
     for (SpanRecord& row : all) {
         erase(row);
         row.blocks = blocks;
+        row.checked = row.checked || checked;
         put(row);
     }
 }

@@ -39,8 +39,8 @@ public:
         counts_.add(s, -1);
         if (!s.geometry.hole()) stored_ -= s.bytes();
     }
-    // `s` and all other rows of its blocks have these blocks from now on.
-    void setBlocks(const SpanRecord& s, const std::vector<BlockRef>& blocks);
+    // `s` and all other rows of its blocks have these blocks from now on. `checked`: their parity has just been checked.
+    void setBlocks(const SpanRecord& s, const std::vector<BlockRef>& blocks, bool checked = false);
     // Bytes that are stored more than before.
     u64 stored() const { return stored_; } // modulo 2^64
     void finish();

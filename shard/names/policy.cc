@@ -18,8 +18,16 @@ Policy inherit(const Policy& own, const Policy& above) {
     if (p.disk_class.empty()) p.disk_class = above.disk_class;
     if (p.quota_bytes == 0) p.quota_bytes = above.quota_bytes;
     if (p.quota_entries == 0) p.quota_entries = above.quota_entries;
+    if (p.commit == 0) p.commit = above.commit;
     if (p.quota_root.none()) p.quota_root = above.quota_root;
     return p;
+}
+
+SetPolicy keepingCommit(SetPolicy op, const Policy& own, const Policy& resolved) {
+    if (op.clears_commit || op.resolved.commit != 0) return op;
+    op.resolved.commit = resolved.commit;
+    if (op.own) op.own->commit = own.commit;
+    return op;
 }
 
 Result<> checkPolicy(const Policy& p) {

@@ -9,7 +9,7 @@ template <>
 Result<RestoreContent::Reply> apply(Context& ctx, const RestoreContent& op) {
     TRY(Inode inode, inodes::load(ctx.config, ctx.rows, op.inode));
     if (inode.directory) return Error(Code::IsDirectory, show(op.inode));
-    TRY_OK(contents::restore(ctx, op.inode, op.until, inode));
+    TRY_OK(contents::restore(ctx, op.inode, op.until, inode, op.kept));
     inodes::dropPrivileges(ctx, inode);
     inode.ctime = ctx.now.wall;
     inodes::store(ctx, op.inode, inode);

@@ -19,7 +19,7 @@ Result<SetContent::Reply> apply(Context& ctx, const SetContent& op) {
     TRY_OK(locks::check(ctx, op.locks));
     if (!op.base.none() && (inode.content != op.base || inode.generation != op.base_generation))
         return Error(Code::Conflict, "the file was changed meanwhile");
-    contents::toPast(ctx, op.inode, inode);
+    contents::toPast(ctx, op.inode, inode, op.kept);
     TRY_OK(contents::make(ctx, op.reservation, op.content, inode));
     inode.mtime = op.mtime.value_or(ctx.now.wall);
     inodes::setSome(inode, op);

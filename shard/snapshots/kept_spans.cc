@@ -26,7 +26,8 @@ std::optional<SpanRecord> keptSpanOf(const store::Reader& rows, ContentId conten
 u64 keepSpan(Context& ctx, ContentId content, KeptContentRow& kept, const SpanRecord& current) {
     std::optional<SpanRecord> span = keptSpanOf(ctx.rows, content, current);
     if (!span) {
-        span = {kKeptFrom + kept.kept, current.length, 0, current.geometry, current.blocks, 0, 0, /*repeats=*/true};
+        span = {kKeptFrom + kept.kept, current.length, 0, current.geometry, current.blocks, 0, 0,
+                /*repeats=*/true,      current.checked};
         kept.kept += current.length;
         SpanRows::put(ctx.rows, {content, span->offset}, *span);
     }

@@ -96,6 +96,7 @@ std::optional<std::string> View::fromSaved(const SavedRow& saved) const {
     const auto kept = SpanRows::get(rows_, {saved.keeps, saved.place});
     if (!span || !kept) return std::nullopt;
     span->blocks = kept->blocks;
+    span->checked = kept->checked;
     return encoded(span);
 }
 

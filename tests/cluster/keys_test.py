@@ -62,6 +62,24 @@ def a_key_expires():
 
 
 @promise
+def a_mount_goes_on_with_what_it_holds_when_its_expired_key_is_extended():
+    with Cluster(disks=6, shards=1) as c:
+        guest = with_key(c, "guest")
+        with open(f"{guest.another_mount()}/f", "wb", buffering=0) as opened:
+            opened.write(LARGE)
+            assert b"sooner than before" in c.skua("admin", "key", "extend", "guest", "--expires", "1s").stderr
+            wait_for(lambda: b"expired" in guest.skua("ls", "/", check=False).stderr, 30, "the expiry")
+            assert "The key 'guest' has expired" in c.status_text()
+            opened.write(LARGE)
+            assert errno_of(os.fsync, opened.fileno()) == errno.EACCES
+            assert b"expires at" in c.skua("admin", "key", "extend", "guest", "--expires", "30d").stdout
+            wait_for(lambda: not errno_of(os.fsync, opened.fileno()), 30, "a commit")
+        assert guest.skua("cat", "/f").stdout == 2 * LARGE
+        c.skua("admin", "key", "revoke", "guest")
+        assert "is revoked" in refusal(c, "admin", "key", "extend", "guest", "--expires", "never")
+
+
+@promise
 def status_metrics_and_the_mount_warn_of_a_key_until_it_is_renewed():
     with Cluster(disks=1, shards=1) as c:
         guest, staff = with_key(c, "guest", "--expires", "3d"), with_key(c, "staff", "--expires", "90d", "--rights", "all")

@@ -32,7 +32,7 @@ def the_level_rises_by_word_when_every_server_is_there():
     with open_stored("format-2") as c:
         c.skua("put", "/before", input=b"before" * 100_000)
         now = upgrade(c)
-        assert (now["level"], now["newest"], now["held"], now["waits"]) == (2, 11, False, []), now
+        assert (now["level"], now["newest"], now["held"], now["waits"]) == (2, 12, False, []), now
         assert len(now["servers"]) == 15 and all(s["release"] and s["format"] == 2 for s in now["servers"]), now
         assert now["next"] == "skua admin upgrade --finish" and set(formats(c).values()) == {2}, now
         assert c.status()["level"] == 2 and "level" not in c.status_text(), "it rises by itself"
@@ -53,37 +53,37 @@ def the_level_rises_by_word_when_every_server_is_there():
         wait_for(lambda: not upgrade(c)["waits"], 30, "that blocks-1 is back")
 
         done = upgrade(c, "--finish")
-        assert (done["level"], done["under_way"], done["held"]) == (11, False, False), done
-        assert set(formats(c).values()) == {11}, formats(c)
+        assert (done["level"], done["under_way"], done["held"]) == (12, False, False), done
+        assert set(formats(c).values()) == {12}, formats(c)
         c.skua("put", "/after", input=b"after" * 100_000)
         c.cluster("down")
         c.up()
         assert c.skua("cat", "/before").stdout == b"before" * 100_000 and c.skua("cat", "/after").stdout == b"after" * 100_000
         wait_for(lambda: c.status()["healthy"], 30, "that it is healthy")
-        assert c.status()["level"] == 11 and not upgrade(c)["under_way"]
+        assert c.status()["level"] == 12 and not upgrade(c)["under_way"]
         assert b"no problems found" in c.skua("admin", "fsck").stdout
 
 
 @promise
 def a_new_cluster_has_the_newest_level_at_once():
     with Cluster(disks=1, shards=2) as c:
-        wait_for(lambda: set(formats(c).values()) == {11}, 60, "the newest format in every folder")
+        wait_for(lambda: set(formats(c).values()) == {12}, 60, "the newest format in every folder")
         wait_for(lambda: not upgrade(c)["under_way"], 30, "that every group has it")
 
 
 @promise
 def a_folder_of_a_later_release_is_refused_and_stays_as_it_is():
     with Cluster(disks=1, shards=1) as c:
-        wait_for(lambda: set(formats(c).values()) == {11}, 60, "the newest format in every folder")
+        wait_for(lambda: set(formats(c).values()) == {12}, 60, "the newest format in every folder")
         c.cluster("down")
         for name, folder, key in (("shard-0", "shard-0", "format"), ("blocks-0", "blocks-0/disk0", "version")):
             path = os.path.join(c.dir, folder)
             text = open(f"{path}/FORMAT").read()
             with open(f"{path}/FORMAT", "w") as f:
-                f.write(text.replace(f"{key} = 11", f"{key} = 12"))
+                f.write(text.replace(f"{key} = 12", f"{key} = 13"))
             before = files(path)
             refused = c.cluster("start", name, check=False)
-            assert refused.returncode == 1 and b"has format 12, but release" in refused.stderr and b"formats 2 to" in refused.stderr, refused
+            assert refused.returncode == 1 and b"has format 13, but release" in refused.stderr and b"formats 2 to" in refused.stderr, refused
             assert files(path) == before
             with open(f"{path}/FORMAT", "w") as f:
                 f.write(text)

@@ -45,6 +45,14 @@ def has_its_snapshots(c):
     assert b"1 TiB" in c.skua("snapshot", "schedule", "/photographed").stdout
 
 
+def has_its_checked_parity(c):
+    assert b"commit=5s" in c.skua("policy", "get", "/timed").stdout
+    assert b"commit=close" in c.skua("policy", "get", "/").stdout, "only new clusters commit appends by themselves"
+    for name in ("blocks-1", "blocks-2"):
+        c.kill(name)
+    assert c.skua("cat", "/timed/checked").stdout == b"checked" * 100_000
+
+
 def opens_completely(name, more=lambda c: None):
     with open_stored(name) as c:
         there, stored = manifest(c.mount()), read(f"{STORED}/{name}/manifest.txt")
@@ -53,7 +61,7 @@ def opens_completely(name, more=lambda c: None):
         wait_for(lambda: c.skua("admin", "upgrade", "--finish", check=False).returncode == 0, 60, "the new level")
         c.cluster("down")
         with open(f"{c.dir}/shard-0/FORMAT", encoding="utf-8") as f:
-            assert "format = 11" in f.read()
+            assert "format = 12" in f.read()
         c.up()
         assert manifest(c.mount()) == stored, "of the newest format"
         if time.time() < RETAINED_UNTIL:
@@ -119,6 +127,11 @@ def a_cluster_of_format_10_opens_completely():
 @promise
 def a_cluster_of_format_11_opens_completely():
     opens_completely("format-11", has_its_snapshots)
+
+
+@promise
+def a_cluster_of_format_12_opens_completely():
+    opens_completely("format-12", has_its_checked_parity)
 
 
 if __name__ == "__main__":

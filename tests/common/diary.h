@@ -143,7 +143,7 @@ private:
         set.inode = file;
         CO_TRY(set.content, co_await writer.finish());
         set.reservation = writer.reservation();
-        CO_TRY_OK(co_await fs_.metadata().setContent(set));
+        CO_TRY_OK(co_await fs_.metadata().setContent(set, InodeId()));
         fs_.client().committed(writer.id());
         co_return Ok{};
     }
@@ -208,7 +208,7 @@ private:
         const bool purge = random_.oneIn(3);
         if (one.kind == client::Version::Kind::kContent) {
             if (purge) co_return co_await metadata.purgeContent(one.inode, one.until);
-            CO_TRY_OK(co_await metadata.restoreContent(one.inode, one.until));
+            CO_TRY_OK(co_await metadata.restoreContent(one.inode, one.until, InodeId()));
         } else {
             if (purge) co_return co_await metadata.purgeEntry(dir.inode, one.name, one.until);
             const std::string name(1, static_cast<char>('a' + random_.below(5)));

@@ -31,7 +31,7 @@ def free(path):
 
 def fill(folder, *sizes):
     """Writes files of each size until there is no space; returns the bytes that are stored."""
-    os.mkdir(folder)
+    os.makedirs(folder, exist_ok=True)
     for size in sizes:
         n = 0
         while not (error := error_of(write, f"{folder}/{size}-{n}", size)):
@@ -151,7 +151,9 @@ def the_disks_take_what_df_says_and_give_it_back():
         c.skua("policy", "set", "/", "inline=0")
         m = c.mount()
         promised = free(m)
-        stored = fill(f"{m}/all", 30 * MIB, 3 * MIB, 200_000, 20_000, 1000)
+        large = fill(f"{m}/all", 30 * MIB)
+        wait_for(lambda: large + free(m) > 0.98 * promised, 30, "the space of the file that did not fit")
+        stored = fill(f"{m}/all", 3 * MIB, 200_000, 20_000, 1000)
         assert abs(stored - promised) < 0.05 * promised, (stored, promised)
         wait_for(lambda: free(m) < 0.05 * promised and not c.status()["healthy"], 15, "full disks in df and status")
         run("rm", "-r", f"{m}/all")

@@ -2,6 +2,7 @@
 
 #include "blocks/access.h"
 #include "core/data/checksum.h"
+#include "core/data/fingerprint.h"
 #include "core/data/receipt.h"
 #include "shard/messages.h"
 #include "tests/sim/cluster.h"
@@ -156,18 +157,20 @@ Result<net::Message> BlockLife::read(const blocks::ReadBlock& request) const {
     return message;
 }
 
-void BlockLife::receipt(const BlockId& id, const Answer& answer) {
+void BlockLife::receipt(const BlockId& id, bool fingerprint, const Answer& answer) {
     auto at = model_.blocks.find(id);
     if (at == model_.blocks.end()) return answer(Error(Code::NotFound, "erased meanwhile"));
     blocks::WriteBlock::Reply reply;
-    reply.receipt = receiptOf(id, at->second.sum);
+    reply.receipt = receiptOf(id, at->second.sum, fingerprint);
     answer(answerOf(reply));
 }
 
-Receipt BlockLife::receiptOf(const BlockId& id, u64 sum) const {
+Receipt BlockLife::receiptOf(const BlockId& id, u64 sum, bool fingerprint) const {
     Receipt receipt{model_.service, model_.incarnation, id, kPage, sum, {}};
-    if (const auto bytes = model_.cluster.block_bytes.find(sum); bytes != model_.cluster.block_bytes.end())
+    if (const auto bytes = model_.cluster.block_bytes.find(sum); bytes != model_.cluster.block_bytes.end()) {
         receipt.length = static_cast<u32>(bytes->second.size());
+        if (fingerprint) receipt.fingerprint = fingerprintOf(bytes->second.span());
+    }
     sealReceipt(model_.cluster.keys.receiptKey(model_.service), receipt);
     return receipt;
 }
@@ -190,17 +193,18 @@ void BlockLife::write(const blocks::WriteBlock& request, Answer answer) {
         at->second.written = world_.now();
         at->second.ask_after = world_.now() + kMinute;
     }
-    if (at->second.durable || model_.cluster.bugs.receipt_early) return receipt(request.id, answer);
+    if (at->second.durable || model_.cluster.bugs.receipt_early) return receipt(request.id, request.fingerprint, answer);
     model_.cluster.busy(model_);
     const u64 takes = world_.chance(world_.faults.slow_disk) ? world_.random.between(50 * kMillisecond, 2 * kSecond)
                                                              : world_.random.between(200 * kMicrosecond, 2 * kMillisecond);
-    world_.after(takes, [self = weak_from_this(), id = request.id, answer = std::move(answer)] {
-        auto life = self.lock();
-        if (!life || life->dead_) return;
-        auto block = life->model_.blocks.find(id);
-        if (block != life->model_.blocks.end()) block->second.durable = true;
-        life->receipt(id, answer);
-    });
+    world_.after(takes,
+                 [self = weak_from_this(), id = request.id, fingerprint = request.fingerprint, answer = std::move(answer)] {
+                     auto life = self.lock();
+                     if (!life || life->dead_) return;
+                     auto block = life->model_.blocks.find(id);
+                     if (block != life->model_.blocks.end()) block->second.durable = true;
+                     life->receipt(id, fingerprint, answer);
+                 });
 }
 
 // --- as the workers in blocks/work/ have it ---------------------------------------------------------------------

@@ -66,8 +66,8 @@ public:
 private:
     void write(const blocks::WriteBlock& request, Answer answer);
     Result<net::Message> read(const blocks::ReadBlock& request) const;
-    void receipt(const BlockId& id, const Answer& answer);
-    Receipt receiptOf(const BlockId& id, u64 sum) const;
+    void receipt(const BlockId& id, bool fingerprint, const Answer& answer);
+    Receipt receiptOf(const BlockId& id, u64 sum, bool fingerprint = false) const;
     bool takesBlocks() const; // the map says so
     Task<> presence();
     Task<bool> registerAll();

@@ -183,7 +183,7 @@ Task<> Worker::content(Life life, Arena& arena) {
     set.content = std::move(*content);
     op.content = set.content.content.value;
     const u32 number = invoke(arena, std::move(op));
-    auto reply = co_await life->client.metadata.setContent(std::move(set));
+    auto reply = co_await life->client.metadata.setContent(std::move(set), InodeId());
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};

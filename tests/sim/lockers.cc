@@ -133,7 +133,7 @@ Task<> Lockers::take(Life life, u32 number, InodeId file) {
         world_.count("a client hears that its lock has ended");
         shard::SetContent set; // whatever it wants to write
         set.inode = file;
-        const auto refused = co_await life->client.metadata.setContent(set);
+        const auto refused = co_await life->client.metadata.setContent(set, InodeId());
         if (refused || refused.code() == Code::Invalid) world_.fail("what was written under a lost lock is not refused as such");
         if (life->dead) co_return Ok{};
         locks.forget(file);

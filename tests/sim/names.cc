@@ -373,7 +373,7 @@ Task<> Worker::pastContents(Life life, Arena& arena) {
     op.content = past.content.value;
     op.looked = looked;
     const u32 number = invoke(arena, std::move(op));
-    auto reply = co_await m.restoreContent(inode, past.until);
+    auto reply = co_await m.restoreContent(inode, past.until, InodeId());
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};

@@ -62,6 +62,10 @@ with open_stored(f"format-{LEVEL - 1}") as c:
         run("sh", "-ec", "echo now > f", cwd=folder)
         c.skua("snapshot", "schedule", "/photographed", "--limit", "1T")
         c.unmount()
+    if LEVEL == 12:
+        c.skua("mkdir", "/timed")
+        c.skua("policy", "set", "/timed", "commit=5s")
+        c.skua("put", "/timed/checked", input=b"checked" * 100_000)
     c.skua("admin", "backup", f"{c.scratch}/backup")
     os.makedirs(TO, exist_ok=True)
     with open(f"{TO}/manifest.txt", "w", encoding="utf-8") as f:

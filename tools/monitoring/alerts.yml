@@ -95,7 +95,7 @@ groups:
         expr: min by (key) (skua_cluster_key_expiry_seconds) < 7 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "The key {{ $labels.key }} expires in {{ $value | humanizeDuration }}; renew it with skua admin key rotate --expires"
+          summary: "The key {{ $labels.key }} expires in {{ $value | humanizeDuration }}; renew it with skua admin key extend"
       - alert: SkuaSpaceLow
         expr: sum(skua_disk_free_bytes) / sum(skua_disk_capacity_bytes) < 0.1
         for: 15m

@@ -1,5 +1,7 @@
 #include "blocks/store/read/reader.h"
 
+#include "core/data/fingerprint.h"
+
 #include "core/base/log.h"
 
 namespace skua::blocks {
@@ -111,6 +113,17 @@ Task<Result<bool>> BlockReader::looksWhole(BlockId id, BlockRow row) {
         at += n;
     }
     co_return summer.sum() == row.sum;
+}
+
+Task<Result<Fingerprint>> BlockReader::fingerprint(BlockId id, u32 length) {
+    Fingerprint sum{};
+    for (u32 at = 0; at < length; at += kMaxPiece) {
+        CO_TRY(const Pages part, co_await read(id, at, std::min(kMaxPiece, length - at)));
+        if (firstBadPage(id, at / kPage, part.data.data(), part.sums) != part.sums.size())
+            co_return Error(Code::Corrupt, nameOf(id) + " is damaged on this disk");
+        addTo(sum, fingerprintOf(part.data.span(), at));
+    }
+    co_return sum;
 }
 
 Task<Result<>> BlockReader::mark(BlockId id, bool bad) {

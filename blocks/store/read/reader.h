@@ -27,6 +27,8 @@ public:
     // Reads all of it from the disk and compares: false, and marked bad, if a page is not what was written. A mark of before is
     // cleared if all of it is right.
     Task<Result<bool>> verify(BlockId id);
+    // Reads all of a block of that length. Corrupt: a page is not what was written.
+    Task<Result<Fingerprint>> fingerprint(BlockId id, u32 length);
     void forget(const BlockId& id) { slots_.forget(id); } // the block has left the catalog
     CacheFigures cacheFigures() const { return slots_.figures(); }
 

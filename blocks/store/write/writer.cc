@@ -1,5 +1,7 @@
 #include "blocks/store/write/writer.h"
 
+#include "core/data/fingerprint.h"
+
 namespace skua::blocks {
 
 namespace {
@@ -69,22 +71,24 @@ Task<Result<bool>> BlockWriter::open(BlockId id, u32 most, u64 owner) {
 }
 
 // The full pieces of a block go to one loop, so that they reach the disk in their order.
-Task<std::size_t> BlockWriter::firstBad(const BlockId& id, u32 offset, const Buffer& data, const std::vector<u64>& sums) {
-    std::size_t bad = 0;
+Task<BlockWriter::Examined> BlockWriter::examine(const BlockId& id, u32 offset, const Buffer& data,
+                                                 const std::vector<u64>& sums) {
+    Examined seen;
     std::function<void()> check = [&] {
-        if (data.size() == sums.size() * kPage) bad = firstBadPage(id, offset / kPage, data.data(), sums);
+        if (data.size() == sums.size() * kPage) seen.first_bad = firstBadPage(id, offset / kPage, data.data(), sums);
+        seen.fingerprint = fingerprintOf(data.span(), offset);
     };
     const u64 key = IdHash()(id);
     co_await computeOn(options_.loops, data.size(), std::move(check), key);
-    co_return bad;
+    co_return seen;
 }
 
 Task<Result<>> BlockWriter::piece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums) {
-    const std::size_t bad = co_await firstBad(id, offset, data, sums);
-    co_return co_await takePiece(id, offset, std::move(data), std::move(sums), bad);
+    const Examined seen = co_await examine(id, offset, data, sums);
+    co_return co_await takePiece(id, offset, std::move(data), std::move(sums), seen);
 }
 
-Task<Result<>> BlockWriter::takePiece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums, std::size_t bad) {
+Task<Result<>> BlockWriter::takePiece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums, Examined seen) {
     const u32 first = offset / kPage;
     if (catalog_.find(id)) co_return Ok{}; // finished before: FinishBlock compares
     const auto it = open_.find(id);
@@ -93,8 +97,9 @@ Task<Result<>> BlockWriter::takePiece(BlockId id, u32 offset, Buffer data, std::
     if (data.empty() || data.size() != sums.size() * kPage || data.size() > kMaxPiece || offset % kPage != 0 ||
         offset > w->most || data.size() > w->most - offset)
         co_return Error(Code::Invalid, nameOf(id) + ": a piece that does not lie in the block");
-    if (bad != sums.size())
-        co_return Error(Code::Corrupt, nameOf(id) + ": page " + std::to_string(first + bad) + " is not what its sum says");
+    if (seen.first_bad != sums.size())
+        co_return Error(Code::Corrupt,
+                        nameOf(id) + ": page " + std::to_string(first + seen.first_bad) + " is not what its sum says");
     w->heard = ring_.now();
 
     // A piece that comes again, because its answer was lost, is here. With other bytes it is a mistake.
@@ -109,6 +114,7 @@ Task<Result<>> BlockWriter::takePiece(BlockId id, u32 offset, Buffer data, std::
     }
     if (traffic_.waiting >= options_.max_waiting) co_return Error(Code::Busy, dir_ + ": too many pieces wait for the disk");
     w->summer.add(first, sums);
+    addTo(w->fingerprint, seen.fingerprint);
     for (std::size_t i = 0; i < sums.size(); i++) w->have[first + i] = true;
     w->pages += static_cast<u32>(sums.size());
     if (!w->place) {
@@ -162,7 +168,7 @@ Task<Result<Stored>> BlockWriter::finish(BlockId id, u32 length, u64 sum) {
     leave(w);
     w->finished.set();
     CO_TRY_OK(done);
-    co_return Stored{length, sum};
+    co_return Stored{length, sum, w->fingerprint};
 }
 
 Task<Result<>> BlockWriter::makeDurable(WritingPtr w, BlockRow row) {
@@ -194,10 +200,10 @@ Task<Result<Stored>> BlockWriter::write(BlockId id, u64 sum, Buffer data, std::v
     const u32 length = static_cast<u32>(data.size());
     if (length == 0 || length > kMaxPiece) co_return Error(Code::Invalid, nameOf(id) + ": one piece has 1 byte to 1 MiB");
     // Before the block is opened, because the same request may come again meanwhile and open it anew.
-    const std::size_t bad = co_await firstBad(id, 0, data, sums);
+    const Examined seen = co_await examine(id, 0, data, sums);
     CO_TRY(const bool whole, co_await open(id, length, owner));
     if (!whole) {
-        const auto taken = co_await takePiece(id, 0, std::move(data), std::move(sums), bad);
+        const auto taken = co_await takePiece(id, 0, std::move(data), std::move(sums), seen);
         if (!taken) {
             drop(id);
             co_return taken.error();

@@ -21,6 +21,7 @@ namespace skua::blocks {
 struct Stored {
     u32 length = 0;
     u64 sum = 0;
+    std::optional<Fingerprint> fingerprint{}; // none: the block was here before
 };
 
 class BlockWriter : StorePart {
@@ -57,6 +58,7 @@ private:
         Buffer small;
         std::vector<Buffer> kept; // for the journal: its only piece, and its sums
         BlockSummer summer;
+        Fingerprint fingerprint{};
         std::vector<bool> have; // pages
         u32 pages = 0;          // how many
         bool dropped = false, finishing = false;
@@ -65,8 +67,13 @@ private:
     };
     using WritingPtr = std::shared_ptr<Writing>;
 
-    Task<std::size_t> firstBad(const BlockId& id, u32 offset, const Buffer& data, const std::vector<u64>& sums);
-    Task<Result<>> takePiece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums, std::size_t bad);
+    struct Examined { // a piece
+        std::size_t first_bad = 0;
+        Fingerprint fingerprint{};
+    };
+
+    Task<Examined> examine(const BlockId& id, u32 offset, const Buffer& data, const std::vector<u64>& sums);
+    Task<Result<>> takePiece(BlockId id, u32 offset, Buffer data, std::vector<u64> sums, Examined seen);
     Task<Result<>> makeDurable(WritingPtr w, BlockRow row);
     void leave(WritingPtr w); // forget it; its room is free once nothing is under way
     Task<> giveBack(WritingPtr w);

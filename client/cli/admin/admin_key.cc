@@ -1,4 +1,4 @@
-// admin key add, show, rotate, revoke and resume.
+// admin key add, show, rotate, extend, revoke and resume.
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -150,6 +150,19 @@ Task<Result<>> rotateKey(KeyWork& work, KeyOptions o, registry::RotateKey reques
     co_return co_await confirmAtServers(work, changed.version, "the old version of the key has ended");
 }
 
+Task<Result<>> extendKey(KeyWork& work, registry::ExtendKey request) {
+    CO_TRY(const net::KeyRow before, admin::keyNamed(work.list, request.name));
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
+    const net::AskAboutKeys ask{changed.version};
+    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
+    const Wall end = changed.key.expires;
+    if (end != Wall{} && (before.expires == Wall{} || end < before.expires))
+        (void)fail("warning: the key ends sooner than before, when " +
+                   (before.expires == Wall{} ? "it had no end" : "it lasted until " + humanTime(before.expires)));
+    print(fmt::format("the key '{}' {}\n", request.name, end == Wall{} ? "never expires" : "expires at " + humanTime(end)));
+    co_return Ok{};
+}
+
 Task<Result<>> revokeKey(KeyWork& work, std::string name) {
     CO_TRY_OK(admin::keyNamed(work.list, name));
     const registry::RevokeKey request{name};
@@ -210,6 +223,20 @@ void addKeyRotate(Commands& all) {
     f.note("A running mount reads its key file again when the old version ends, so replace that file before.");
 }
 
+void addKeyExtend(Commands& all) {
+    auto o = std::make_shared<KeyOptions>();
+    Flags& f = all.add("admin key extend", "Changes when a key expires, also after it has expired",
+                       "skua admin key extend lab-1 --expires 90d", [&all, o] {
+                           if (o->expires.empty()) return usage("say how long the key lasts, as in --expires 90d");
+                           const auto life = lifeOf(o->expires);
+                           if (!life) return usage(life.error().detail);
+                           return withKeyList(all.settings, [&](KeyWork& work) { return extendKey(work, {o->name, *life}); });
+                       });
+    f.positional("NAME", o->name, "Name of the key");
+    f.option("--expires", o->expires, "The key ends after this time from now, or `never`");
+    f.note("The key's file stays the same, and its mounts go on.");
+}
+
 } // namespace
 
 void addAdminKey(Commands& all) {
@@ -224,6 +251,7 @@ void addAdminKey(Commands& all) {
     nameAndOutput(show, *o);
     show.flag("--s3", o->s3, "Print the key's variables for S3 clients instead");
     addKeyRotate(all);
+    addKeyExtend(all);
     Flags& revoke =
         all.add("admin key revoke", "Ends a key, and closes its connections", "skua admin key revoke lab-1",
                 [&all, o] { return withKeyList(all.settings, [&](KeyWork& work) { return revokeKey(work, o->name); }); });

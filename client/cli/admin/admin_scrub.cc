@@ -27,18 +27,27 @@ int show(const std::vector<admin::Scrubbed>& all, bool as_json) {
     bool fine = true;
     nlohmann::json json = nlohmann::json::array();
     for (const admin::Scrubbed& s : all) {
-        fine = fine && s.damaged.size() + s.missing == 0;
+        fine = fine && s.damaged.size() + s.missing + s.wrong_parity == 0;
         if (as_json) {
             json.push_back({{"disk", s.disk.row.id.value},
                             {"blocks", s.blocks},
                             {"bytes", s.bytes},
                             {"damaged", s.damaged.size()},
-                            {"missing", s.missing}});
+                            {"missing", s.missing},
+                            {"wrong_parity", s.wrong_parity},
+                            {"unchecked_spans", s.unchecked}});
             continue;
         }
         std::string text = fmt::format("{}: {} blocks read, {}", s.disk.text, s.blocks, humanBytes(s.bytes));
         if (s.damaged.size() + s.missing == 0) text += "; all blocks are there, and whole\n";
         else text += fmt::format("; {} damaged, {} missing\n", s.damaged.size(), s.missing);
+        if (s.wrong_parity > 0)
+            text += fmt::format("  a client has stored {} wrong parity blocks of its files\n", s.wrong_parity);
+        if (s.unchecked > 0)
+            text += fmt::format(
+                "  the parity of {} spans was not checked: a disk with their data is missing, or the cluster is below level 12\n",
+                s.unchecked);
+        if (s.wrong_parity + s.unchecked == 0) text += "  the parity of its files is right\n";
         print(text);
     }
     if (as_json) print(json);

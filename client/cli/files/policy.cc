@@ -55,6 +55,18 @@ std::string schemeText(const std::vector<SchemeStep>& steps, std::string (*size)
     return out;
 }
 
+Result<u64> parseCommit(const std::string& text) {
+    if (text == "close") return kCommitOnClose;
+    if (text == "appends") return kCommitAppends;
+    const auto ns = parseDuration(text);
+    if (ns && *ns >= kSecond && *ns <= kDay) return ns;
+    return Error(Code::Invalid, "\"" + text + "\" is not close, appends, or a time from 1s to 1d");
+}
+
+std::string commitText(u64 commit) {
+    return commit == kCommitOnClose ? "close" : commit == kCommitAppends ? "appends" : durationText(commit);
+}
+
 // Returns the value as it was understood, with its unit. An empty value is inherited again.
 Result<std::string> setValue(Policy& policy, const std::string& key, const std::string& value) {
     const bool none = value.empty();
@@ -72,6 +84,10 @@ Result<std::string> setValue(Policy& policy, const std::string& key, const std::
         TRY(const u64 ns, parseDuration(none ? "0" : value));
         policy.retention = none ? 0 : ns + 1;
         return none ? inherited : durationText(ns);
+    }
+    if (key == "commit") {
+        TRY(policy.commit, none ? Result<u64>(u64{0}) : parseCommit(value));
+        return none ? inherited : commitText(policy.commit);
     }
     if (key == "quota_entries") {
         TRY(policy.quota_entries, parseLargeCount(none ? "0" : value));
@@ -97,12 +113,12 @@ Result<std::string> apply(Policy& policy, const std::string& setting) {
     const auto equals = setting.find('=');
     if (equals == setting.npos) return Error(Code::Invalid, "\"" + setting + "\" is not a setting; write KEY=VALUE");
     const std::string key = setting.substr(0, equals);
-    const std::vector<std::string> keys = {"scheme", "cell",  "span",        "inline",       "retention",
-                                           "class",  "quota", "quota_bytes", "quota_entries"};
+    const std::vector<std::string> keys = {"scheme", "cell",  "span",        "inline",        "retention",
+                                           "class",  "quota", "quota_bytes", "quota_entries", "commit"};
     if (std::ranges::count(keys, key) == 0) {
         const std::string hint = didYouMean(key, keys);
         return Error(Code::Invalid, "\"" + key + "\" is unknown" + (hint.empty() ? "; use" : hint + " Use") +
-                                        " scheme, cell, span, inline, retention, class, quota or quota_entries");
+                                        " scheme, cell, span, inline, retention, commit, class, quota or quota_entries");
     }
     const auto understood = setValue(policy, key, setting.substr(equals + 1));
     if (!understood) return Error(Code::Invalid, key + ": " + understood.error().detail);
@@ -116,6 +132,7 @@ nlohmann::json json(const Policy& p) {
     if (p.span) out["span"] = p.span;
     if (p.inline_most) out["inline"] = p.inline_most - 1;
     if (p.retention) out["retention_s"] = (p.retention - 1) / kSecond;
+    if (p.commit) out["commit"] = commitText(p.commit);
     if (!p.disk_class.empty()) out["class"] = p.disk_class;
     if (p.quota_bytes) out["quota_bytes"] = p.quota_bytes;
     if (p.quota_entries) out["quota_entries"] = p.quota_entries;
@@ -131,6 +148,7 @@ std::string text(const Policy& p) {
     if (p.inline_most) out += "  inline=" + std::to_string(p.inline_most - 1) + "\n";
     if (const u64 ns = p.retention - 1; p.retention)
         out += "  retention=" + (ns % kSecond ? durationText(ns) : std::to_string(ns / kSecond) + "s") + "\n";
+    if (p.commit) out += "  commit=" + commitText(p.commit) + "\n";
     if (!p.disk_class.empty()) out += "  class=" + p.disk_class + "\n";
     if (p.quota_bytes) out += "  quota_bytes=" + std::to_string(p.quota_bytes) + "\n";
     if (p.quota_entries) out += "  quota_entries=" + std::to_string(p.quota_entries) + "\n";
@@ -140,6 +158,7 @@ std::string text(const Policy& p) {
 Task<Result<>> get(FileSystem& fs, std::string path, bool as_json) {
     CO_TRY(client::DirectoryPolicy policy, co_await client::policyAt(fs.metadata(), path));
     Policy& resolved = policy.resolved;
+    if (resolved.commit == 0) resolved.commit = std::max(fs.client().cluster.defaultPolicy().commit, kCommitOnClose);
     nlohmann::json out;
     std::string usage;
     if (!resolved.quota_root.none()) {
@@ -263,9 +282,9 @@ void addPolicy(Commands& all) {
                            });
                        });
     s.positional("DIR", o->path, "Directory in SkuaFS");
-    s.positional(
-        "KEY=VALUE", o->settings,
-        "scheme, cell, span, inline, retention, class, quota (bytes), quota_entries; an empty value inherits it from the parent");
+    s.positional("KEY=VALUE", o->settings,
+                 "scheme, cell, span, inline, retention, commit, class, quota (bytes), quota_entries; an empty value inherits it "
+                 "from the parent");
     s.flag("--force", o->force, "Set the scheme even if it needs more failure domains than there are");
     s.flag("--json", o->json, "Print JSON");
 }

@@ -31,7 +31,7 @@ Task<Result<Xattrs>> storedXattrsOf(Metadata& metadata, shard::DirEntry entry) {
     co_return all;
 }
 
-Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& source, InodeId inode, Wall mtime) {
+Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& source, InodeId dir, InodeId inode, Wall mtime) {
     CO_TRY_OK(co_await appendAll(writer, source));
     shard::SetContent set;
     set.inode = inode;
@@ -39,7 +39,7 @@ Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& 
     for (;;) {
         CO_TRY(set.content, co_await writer.finish());
         set.reservation = writer.reservation();
-        const auto done = co_await client.metadata.setContent(set);
+        const auto done = co_await client.metadata.setContent(set, dir);
         if (done) client.committed(writer.id());
         if (done.code() != Code::Expired) co_return done;
         CO_TRY(const bool again, co_await writer.renew());
@@ -132,7 +132,7 @@ Task<Result<Attributes>> FileCopies::replaceBytes(InodeId dir, Attributes from, 
     CO_TRY(const auto reader, co_await source_.open(from.inode));
     LimitedSource bytes(*reader, *this);
     FileWriter writer(target_.client(), policy, to.shard());
-    const auto done = co_await setContent(target_.client(), writer, bytes, to, from.mtime);
+    const auto done = co_await setContent(target_.client(), writer, bytes, dir, to, from.mtime);
     if (!done) co_await writer.giveUp();
     tally_.files += done ? 1 : 0;
     co_return done;

@@ -18,6 +18,20 @@ constexpr int kNewHomes = 100;         // of a new file, while other clients rem
 constexpr int kUnheard = 10;           // commits, one after the other, of which nobody heard what became
 constexpr u64 kHoldEvery = 10 * kMinute;
 constexpr u64 kHoldSoon = 20 * kSecond; // when space is short, removed files stay for only a minute (shard/space/reclaim.h)
+
+// Nobody says by which of its hard links a program has opened a file. So the directory with the longest retention counts.
+Task<Result<InodeId>> keepsLongest(client::Metadata& metadata, NodePtr node) {
+    std::set<InodeId> dirs{node->dir};
+    for (const Node::Used& used : node->usedNames()) dirs.insert(used.name.dir);
+    std::pair<u64, InodeId> best{0, node->dir};
+    if (dirs.size() == 1) co_return best.second;
+    for (const InodeId dir : dirs) {
+        const auto policy = co_await metadata.policyOf(dir);
+        if (policy) best = std::max(best, {policy->retention, dir});
+        else if (policy.code() != Code::NotFound) co_return policy.error();
+    }
+    co_return best.second;
+}
 } // namespace
 
 // Resolved; the cluster's default where the directory is not known, or gone.
@@ -137,6 +151,7 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
         if (node->attributes.nlink > 0)
             vfs_.client.metadata.quotas().used(vfs_.client.metadata.lastPolicyOf(node->dir).quota_root, growth);
         node->errors.forgetFailure();
+        vfs_.timedCommits.committed(*node);
         if (content) giveBack(*content);
         if (was_pending) co_await vfs_.directoryHolds.settle(node->dir);
         co_return done;
@@ -349,6 +364,7 @@ Task<Result<>> Commits::commitInline(NodePtr node, Policy policy) {
 Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
     const std::shared_ptr<Content> content = node->content;
     for (int attempt = 0;; attempt++) {
+        CO_TRY(const InodeId dir, co_await keepsLongest(vfs_.client.metadata, node));
         CO_TRY(Upload made, co_await upload(node, attempt));
         shard::SetContent request;
         request.content = std::move(made.content);
@@ -361,7 +377,7 @@ Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
         }
         addDeferred(*node, request);
         const client::Sent sent = content->sentAsHere(request.content.content, {});
-        auto now = co_await vfs_.client.metadata.setContent(std::move(request));
+        auto now = co_await vfs_.client.metadata.setContent(std::move(request), dir);
         if (now.code() == Code::OutcomeUnknown) {
             content->unheard(sent);
             content->unheardWhole(sent.content);

@@ -8,6 +8,7 @@
 #include "core/base/log.h"
 #include "core/base/random.h"
 #include "core/data/erasure.h"
+#include "core/data/fingerprint.h"
 #include "core/data/receipt.h"
 #include "core/net/group_caller.h"
 #include "core/net/pool.h"
@@ -132,6 +133,20 @@ TEST_F(ServiceTest, AWrittenBlockHasAReceiptThatAShardCanCheckAndReadsBackWithIt
     ASSERT_EQ(out.size(), 1u << 20);
     EXPECT_EQ(std::memcmp(out.data(), data.data() + (1u << 20), 1u << 20), 0);
     EXPECT_EQ(firstBadPage(id, 256, out.data(), read->sums), 256u);
+}
+
+TEST_F(ServiceTest, AReceiptHasTheFingerprintOfTheBlockAlsoWhenItIsRepeated) {
+    const BlockId id = blockId(1);
+    const Buffer data = bytesOf(1, kMaxPiece + 3 * kPage);
+    ASSERT_TRUE(call(OpenBlock{kDisk, kIncarnation, id, static_cast<u32>(data.size())}));
+    for (const auto& [at, length] : {std::pair{kMaxPiece, 3 * kPage}, {0u, kMaxPiece}, {0u, kMaxPiece}})
+        ASSERT_TRUE(call(Piece{kDisk, id, at, sumsOf(id, at / kPage, data.slice(at, length))}, data.slice(at, length)));
+    const FinishBlock finish{kDisk, id, static_cast<u32>(data.size()), blockSum(id, sumsOf(id, 0, data)), {}, true};
+    for (int time = 0; time < 2; time++) {
+        const Receipt receipt = call(finish).value().receipt;
+        EXPECT_EQ(receipt.fingerprint, fingerprintOf(data.span()));
+        EXPECT_TRUE(receiptHolds(keys.receiptKey(kDisk), receipt));
+    }
 }
 
 TEST_F(ServiceTest, RepeatingAWriteGivesTheSameReceiptAlsoAfterARestart) {

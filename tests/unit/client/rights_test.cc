@@ -41,12 +41,12 @@ TEST(Rights, AClientDoesNotSpeakForServersToShardsAndCoordinators) {
     const shard::Shard shard(kKeys);
     const auto files = allowed<shard::Request>(shard);
     for (const char* of_servers :
-         {"Fate",        "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage", "RetireService",
-          "TakeRepairs", "TakeMoves",       "Deliver",     "Step",         "Purge",       "Delivered",
-          "ReportQuota", "FreeSooner",      "OfferBlocks", "AdoptBlocks",  "FindGarbage", "SetShardCount",
-          "RankVolumes", "OrderDirectory",  "Freeze",      "Cut",          "DropSnapshot"})
+         {"Fate",        "ServiceContents", "TakeGarbage", "ReplaceBlock", "DoneGarbage",  "RetireService",
+          "TakeRepairs", "TakeMoves",       "Deliver",     "Step",         "Purge",        "Delivered",
+          "ReportQuota", "FreeSooner",      "OfferBlocks", "AdoptBlocks",  "FindGarbage",  "SetShardCount",
+          "RankVolumes", "OrderDirectory",  "Freeze",      "Cut",          "DropSnapshot", "RecordParity"})
         EXPECT_FALSE(files.contains(of_servers)) << of_servers;
-    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 23);
+    EXPECT_EQ(files.size(), std::variant_size_v<shard::Request> - 24);
     EXPECT_EQ(allowed<cdc::Request>(cdc::Coordinator()).size(), std::variant_size_v<cdc::Request> - 4);
 }
 

@@ -251,10 +251,23 @@ TEST(GrownDeclarations, SayWhichLevelAValueNeeds) {
     EXPECT_EQ(wire::levelOf(grown::Now(grown::Later{})), 3u);
     static_assert(!wire::mayNeedMore<shard::Lookup>() && wire::levelOf(shard::GetParent{}) == 2);
     const shard::ReserveIds::Reply reply{ReservationId{1ull << 33}, 5, 6, {}};
-    using Replies = wire::RepliesOf<shard::Request>;
-    EXPECT_EQ(Replies::levelOf(shard::ReserveIds::kTag, wire::encode(reply)), 3u);
-    EXPECT_EQ(Replies::levelOf(shard::ReserveIds::kTag, wire::encode(shard::ReserveIds::Reply{})), 2u);
-    EXPECT_EQ(Replies::levelOf(shard::Lookup::kTag, "nonsense"), 2u);
+    const auto needed = [](u8 tag, std::string bytes) { return wire::RepliesOf<shard::Request>::fit(tag, bytes, 2); };
+    EXPECT_EQ(needed(shard::ReserveIds::kTag, wire::encode(reply)), 3u);
+    EXPECT_EQ(needed(shard::ReserveIds::kTag, wire::encode(shard::ReserveIds::Reply{})), 2u);
+    EXPECT_EQ(needed(shard::Lookup::kTag, "nonsense"), 2u);
+}
+
+TEST(Codec, AReplyToAnOlderClientLeavesOutOnlyOptionalFields) {
+    shard::Spans::Reply reply;
+    reply.spans.resize(2);
+    reply.spans[1].shown = 7; // of level 5
+    const std::string without = wire::encode(reply);
+    reply.spans[0].checked = reply.spans[1].checked = true;
+    for (const u32 protocol : {4u, 11u, 12u}) {
+        std::string bytes = wire::encode(reply);
+        EXPECT_EQ(wire::RepliesOf<shard::Request>::fit(shard::Spans::kTag, bytes, protocol), protocol == 12 ? 12u : 5u);
+        EXPECT_EQ(bytes, protocol == 12 ? wire::encode(reply) : without);
+    }
 }
 
 // --- hostile bytes --------------------------------------------------------------------------------------------

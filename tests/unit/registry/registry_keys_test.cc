@@ -103,6 +103,22 @@ TEST_F(NamedKeysTest, AKeyExpiresOnlyWhileMostClocksAgree) {
     EXPECT_EQ(admitted("a", version), Refusal::kExpired);
 }
 
+TEST_F(NamedKeysTest, AnExpiredKeyCanBeExtendedButARevokedOneCannot) {
+    const u32 first = add("a", kHour).value().key.version, second = rotate("a", 2 * kHour);
+    age += kHour + kMinute;
+    EXPECT_EQ(admitted("a", second), Refusal::kExpired);
+    age += kHour;
+    ASSERT_TRUE(ask(ExtendKey{"a", kDay}));
+    EXPECT_EQ(ask(GetKeys{}).value().keys.at(0).previous, 0u) << "the old version has ended meanwhile";
+    EXPECT_EQ(admitted("a", second), Refusal::kNone);
+    EXPECT_EQ(admitted("a", first), Refusal::kRevoked);
+    age += kDay + kSecond;
+    EXPECT_EQ(admitted("a", second), Refusal::kExpired);
+    ASSERT_TRUE(ask(RevokeKey{"a"}));
+    EXPECT_EQ(ask(ExtendKey{"a", kDay}).code(), Code::Conflict);
+    EXPECT_EQ(admitted("a", second), Refusal::kRevoked);
+}
+
 TEST_F(NamedKeysTest, AServerGetsOnlyWhatHasChanged) {
     for (int n = 0; n < 50; n++) ASSERT_TRUE(add("key-" + std::to_string(n)));
     const net::KeyVersion had = ask(GetKeys{}).value().version;

@@ -145,7 +145,7 @@ TEST(FileLocksOfAClient, LastAsLongAsTheShardAnswers) {
     EXPECT_EQ(locks.lost(file).size(), 1u);
     shard::SetContent set;
     set.inode = file;
-    EXPECT_EQ(w.run(w.client.metadata.setContent(set)).code(), Code::LockLost);
+    EXPECT_EQ(w.run(w.client.metadata.setContent(set, {})).code(), Code::LockLost);
     EXPECT_EQ(w.run(locks.set(file, whole(LockType::kShared))).code(), Code::LockLost) << "until it is released";
     EXPECT_EQ(w.run(locks.set(file, whole(LockType::kShared, 2))).code(), Code::Conflict) << "of another program";
     EXPECT_TRUE(w.run(locks.set(file, whole(LockType::kNone))));

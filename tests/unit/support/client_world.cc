@@ -3,6 +3,7 @@
 #include "blocks/access.h"
 #include "cdc/state.h"
 #include "core/data/checksum.h"
+#include "core/data/fingerprint.h"
 #include "core/data/receipt.h"
 
 namespace skua::test {
@@ -151,7 +152,8 @@ static net::Message zerosFor(const blocks::ReadBlock& read) {
     return m;
 }
 
-Result<net::Message> FakeTransport::finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum) {
+Result<net::Message> FakeTransport::finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum,
+                                           bool fingerprint) {
     Stored& s = disk.blocks[block];
     if (!only_zeros) {
         s.bytes.resize(length);
@@ -162,6 +164,8 @@ Result<net::Message> FakeTransport::finish(BlockServiceId id, Disk& disk, const 
     s.whole = true;
     s.sum = sum;
     Receipt r{id, disk.incarnation, block, length, sum, {}};
+    if (fingerprint)
+        r.fingerprint = only_zeros ? Fingerprint{} : fingerprintOf({reinterpret_cast<const u8*>(s.bytes.data()), length});
     sealReceipt(keys_.receiptKey(id), r);
     blocks::FinishBlock::Reply reply;
     reply.receipt = r;
@@ -189,7 +193,7 @@ Result<net::Message> FakeTransport::serve(BlockServiceId id, Disk& disk, const b
     if (auto* r = std::get_if<blocks::FinishBlock>(&request)) {
         if (!disk.blocks.contains(r->id)) return Error(Code::NotFound, "no such block");
         disk.writes++;
-        return finish(id, disk, r->id, r->length, r->sum);
+        return finish(id, disk, r->id, r->length, r->sum, r->fingerprint);
     }
     if (auto* r = std::get_if<blocks::WriteBlock>(&request)) {
         if (r->incarnation != disk.incarnation) return Error(Code::Stale, "another incarnation");
@@ -198,7 +202,7 @@ Result<net::Message> FakeTransport::serve(BlockServiceId id, Disk& disk, const b
         if (firstBadPage(r->id, 0, payload.data(), r->sums) != r->sums.size()) return Error(Code::Corrupt, "bad page");
         disk.writes++;
         disk.blocks[r->id].bytes = std::string(payload.view());
-        return finish(id, disk, r->id, static_cast<u32>(payload.size()), r->sum);
+        return finish(id, disk, r->id, static_cast<u32>(payload.size()), r->sum, r->fingerprint);
     }
     if (auto* r = std::get_if<blocks::ReadBlock>(&request)) {
         disk.reads++;

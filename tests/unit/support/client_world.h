@@ -106,7 +106,7 @@ private:
     Task<std::string> askRegistry(std::string body, u64 limit_ns);
     Task<Result<net::Message>> group(net::LimitsPtr limits, std::string to, net::Message request, u64 limit_ns);
 
-    Result<net::Message> finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum);
+    Result<net::Message> finish(BlockServiceId id, Disk& disk, const BlockId& block, u32 length, u64 sum, bool fingerprint);
     Result<net::Message> serve(BlockServiceId id, Disk& disk, const blocks::Request& request, const Buffer& payload);
 
     Clock& clock_;
