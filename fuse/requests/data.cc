@@ -40,12 +40,25 @@ Task<Result<>> fallocate(Mount&, Request& request, FileHandle* handle, int mode,
     return handle->fallocate(request, mode, offset, length);
 }
 
+// A program that has found new data may ask for the size next. The kernel ignores an answer to that while it drops the old pages.
+Task<> awaitNewSize(Mount& mount, NodePtr node) {
+    constexpr u64 kPagesDroppedWithin = 10 * kSecond;
+    if (const std::shared_ptr<Event> round = kernel(node).following) {
+        auto waiting = round->wait(mount.clock, kPagesDroppedWithin);
+        (void)co_await waiting;
+    }
+    (void)co_await mount.sizes.reveal(node, Sizes::Pages::kLeave);
+    co_return Ok{};
+}
+
 Task<Result<>> lseek(Mount& mount, Request& request, FileHandle* handle, u64 offset, bool data) {
     Task<Result<u64>> seek = handle->seek(offset, data); // it starts below, when the handle may be gone
     // The kernel neither sends changed pages nor checks for other clients' changes before it asks.
     const std::set<pid_t> caller{request.pid()};
-    (void)co_await mount.caches.writeBackIfMapped(handle->node(), caller);
+    const NodePtr node = handle->node();
+    (void)co_await mount.caches.writeBackIfMapped(node, caller);
     const auto at = co_await std::move(seek);
+    co_await awaitNewSize(mount, node);
     if (at.code() == Code::NoAttribute) request.fail(ENXIO);
     CO_TRY_OK(at);
     request.position(*at);

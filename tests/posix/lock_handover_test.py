@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
 """A lock passes from one mount to another: it has one holder, ends with close(), and the next holder sees what the last one did.
 All calls on an open file see what other mounts commit."""
-import concurrent.futures, contextlib, ctypes, errno, fcntl, itertools, mmap, os, select, signal, struct, sys, threading
+import concurrent.futures, contextlib, ctypes, errno, fcntl, itertools, mmap, os, select, signal, struct, sys, threading, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
-from harness import Cluster, Skip, driver, main, promise, require_mount, run, wait_for
+from harness import Cluster, Skip, driver, limit, main, promise, require_mount, run, wait_for
 
 EX, SH, UN, NB = fcntl.LOCK_EX, fcntl.LOCK_SH, fcntl.LOCK_UN, fcntl.LOCK_NB
 MIB = 1 << 20
@@ -356,6 +356,19 @@ def seeks_find_what_another_mount_has_synced():
                     wait_for(lambda: seek(fd, start, os.SEEK_DATA) is not None, 15, "the new data")
                     assert seek(fd, start, os.SEEK_DATA) <= at < seek(fd, at, os.SEEK_HOLE)
                 assert seek(fd, 0, os.SEEK_END) == os.fstat(fd).st_size == 96 * MIB + 4096
+
+
+@promise
+def the_end_of_a_file_never_lies_before_data_that_a_seek_has_found():
+    for flags in (os.O_RDONLY, os.O_WRONLY, os.O_RDWR):
+        for a, b in both_ways("growing", b""):
+            with opened(b, flags) as fd:
+                for at in range(MIB, 9 * MIB, MIB):
+                    synced(a, b"x", at)
+                    until = time.monotonic() + limit(15)
+                    while seek(fd, at, os.SEEK_DATA) is None:   # without a pause, to come before the driver has told the kernel
+                        assert time.monotonic() < until, "the new data did not come"
+                    assert seek(fd, 0, os.SEEK_END) == at + 1, (flags, at)
 
 
 @promise
