@@ -15,7 +15,7 @@ CALM = 100 if LONG else 10
 NOT_HERE = {"probe " + p for p in ("a member goes on alone, by a human's word", "who was shut out speaks, and is not heard",
                                    "a change waits while the rows of a backup are taken")}
 # They reach what seeds 1 to 50 miss. A change of the code can make other seeds necessary.
-CHOSEN = (58, 125, 131, 190, 219, 411)
+CHOSEN = (58, 125, 131, 190, 205, 219, 411)
 SHARING = ("a file is folded", "an editor compares its file", "a client grants a lock under its lock lease",
            "a file is locked", "a client looks into a directory that another one has leased", "a holder hears that its decisions are lost",
            "a watched directory has changed", "an existing directory is leased")
