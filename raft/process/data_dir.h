@@ -5,6 +5,7 @@
 #pragma once
 
 #include <sys/types.h>
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -26,7 +27,7 @@ public:
           lock_(std::exchange(o.lock_, -1)),
           folder_(o.folder_),
           log_(o.log_),
-          format_(o.format_),
+          format_(o.format_.load()),
           hold_(o.hold_),
           heir_(o.heir_),
           changing_(std::move(o.changing_)) {}
@@ -73,7 +74,7 @@ private:
     int lock_;
     std::pair<dev_t, ino_t> folder_;
     u64 log_ = 0;
-    u32 format_ = 0;
+    std::atomic<u32> format_ = 0; // The ring's thread reads it while another one raises it.
     registry::Hold hold_;
     std::string heir_;
     // Of FORMAT: raiseFormat() and setHold() may run in another thread than the rest.
