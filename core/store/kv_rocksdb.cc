@@ -100,6 +100,12 @@ Result<std::unique_ptr<KvRocksdb>> KvRocksdb::open(const std::string& dir, Rocks
     rocksdb::DB* db = nullptr;
     const rocksdb::Status s = rocksdb::DB::Open(o, dir, &db);
     if (isLockedByAnother(s)) return Error(Code::Busy, "the rows in " + dir + " cannot be locked: " + s.ToString());
+    if (s.IsCorruption() || s.IsPathNotFound())
+        return Error(Code::Corrupt,
+                     "a file in " + dir +
+                         " is missing or damaged, so the database cannot be opened; put the file "
+                         "back, or move the server's whole folder away if other servers have its data. RocksDB says: " +
+                         s.ToString());
     if (!s.ok()) return Error(s.IsNoSpace() ? Code::NoSpace : Code::Io, "rows in " + dir + ": " + s.ToString());
     database->db.reset(db);
     database->files.arm();
@@ -166,6 +172,13 @@ bool KvRocksdb::replace(std::string_view from, std::string_view to, const Batch&
     CHECK(from.size() < kTablePrefix);
     rocksdb::WriteBatch all;
     return all.DeleteRange(slice(from), slice(to)).ok() && give(all, batch.all());
+}
+
+u64 KvRocksdb::bytesOnDisk() const {
+    std::uint64_t tables = 0, blobs = 0;
+    (void)db_->GetIntProperty(rocksdb::DB::Properties::kLiveSstFilesSize, &tables);
+    (void)db_->GetIntProperty(rocksdb::DB::Properties::kLiveBlobFileSize, &blobs);
+    return tables + blobs;
 }
 
 bool KvRocksdb::give(rocksdb::WriteBatch& all, std::span<const RowView> rows) {

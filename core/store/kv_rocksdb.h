@@ -57,6 +57,7 @@ public:
     std::unique_ptr<Reader> prefetcher() const;
     // Gives the disk back the space of rows in [from, to) that are gone. It takes long, and may be called from another thread.
     bool compact(std::string_view from, std::string_view to);
+    u64 bytesOnDisk() const;
     // The last refusal in RocksDB's words.
     std::string trouble() const { return trouble_; }
 

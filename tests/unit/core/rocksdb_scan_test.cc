@@ -142,6 +142,26 @@ TEST_F(RocksdbScans, ACachedScanOverReplacedRowsIsWholeOrMisses) {
     EXPECT_EQ(read(*kv, "d", "e").size(), 10u);
 }
 
+TEST_F(RocksdbScans, AMissingTableIsRefusedWithAdvice) {
+    const auto isTable = [](const std::filesystem::path& file) { return file.extension() == ".sst"; };
+    const std::vector<std::filesystem::path> files(std::filesystem::directory_iterator(dir), {});
+    std::filesystem::remove(*std::ranges::find_if(files, isTable));
+    const auto kv = KvRocksdb::open(dir);
+    ASSERT_EQ(kv.code(), Code::Corrupt);
+    EXPECT_TRUE(kv.error().detail.contains("put the file back")) << kv.error().detail;
+}
+
+TEST_F(RocksdbScans, TheSizeOnDiskCountsLargeValuesToo) {
+    const auto kv = std::move(KvRocksdb::open(dir).value());
+    const u64 before = kv->bytesOnDisk();
+    Random random(1);
+    std::string noise(60'000, '\0');
+    for (char& byte : noise) byte = static_cast<char>(random.next());
+    ASSERT_TRUE(kv->write(Batch{{"large", noise}}) && kv->flush());
+    EXPECT_GT(before, 0u);
+    EXPECT_GE(kv->bytesOnDisk(), before + noise.size());
+}
+
 TEST_F(RocksdbScans, APrefetchBringsRowsIntoTheCache) {
     const auto kv = std::move(KvRocksdb::open(dir).value());
     const auto misses = [&] {
