@@ -3,33 +3,44 @@
 #include <fcntl.h>
 #include <unistd.h>
 #include <xxhash.h>
+#include <thread>
 #include "core/base/log.h"
 
 namespace skua::raft {
 namespace {
 
 struct BacklogRoom {
-    u64 left = 0;
+    u64 used = 0;
+    std::function<u64(u64)> most;
     std::function<bool()> tight;
 };
+
+// The kernel frees the file's pages and blocks before close() returns, which takes seconds for a large one.
+void closeInBackground(int fd, u64 bytes) {
+    constexpr u64 kClosedAtOnce = 16u << 20;
+    if (bytes <= kClosedAtOnce) return (void)::close(fd);
+    try {
+        std::thread(::close, fd).detach();
+    } catch (const std::system_error&) { ::close(fd); }
+}
 
 class NamelessFile final : public BacklogFile {
 public:
     NamelessFile(int fd, std::shared_ptr<BacklogRoom> room) : fd_(fd), room_(std::move(room)) {}
     NamelessFile(const NamelessFile&) = delete;
     ~NamelessFile() override {
-        room_->left += size_;
-        ::close(fd_);
+        room_->used -= size_;
+        closeInBackground(fd_, size_);
     }
 
     bool append(std::string_view part) override {
-        if (part.size() > room_->left || ::write(fd_, part.data(), part.size()) != std::ssize(part)) {
+        if (room_->used + part.size() > room_->most(room_->used) || ::write(fd_, part.data(), part.size()) != std::ssize(part)) {
             log::info("no more log entries can be kept for a follower, so it will get a snapshot kept_bytes={}", size_);
             return false;
         }
         parts_.push_back({size_, part.size(), XXH3_64bits(part.data(), part.size())});
         size_ += part.size();
-        room_->left -= part.size();
+        room_->used += part.size();
         return true;
     }
 
@@ -56,8 +67,13 @@ private:
 
 } // namespace
 
-MakeBacklogFile backlogFilesIn(std::string dir, u64 most_bytes, std::function<bool()> disk_is_tight) {
-    const auto room = std::make_shared<BacklogRoom>(BacklogRoom{most_bytes, std::move(disk_is_tight)});
+u64 backlogLimit(u64 rows_bytes, u64 free_bytes, u64 backlog_bytes) {
+    constexpr u64 kLeastBacklog = 1u << 30;
+    return std::max(kLeastBacklog, std::min(rows_bytes, free_bytes / 2 + backlog_bytes / 2));
+}
+
+MakeBacklogFile backlogFilesIn(std::string dir, std::function<u64(u64)> most_bytes, std::function<bool()> disk_is_tight) {
+    const auto room = std::make_shared<BacklogRoom>(BacklogRoom{0, std::move(most_bytes), std::move(disk_is_tight)});
     return [dir = std::move(dir), room]() -> std::unique_ptr<BacklogFile> {
         const int fd = room->tight() ? -1 : ::open(dir.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
         return fd < 0 ? nullptr : std::make_unique<NamelessFile>(fd, room);

@@ -8,6 +8,7 @@
 #include <chrono>
 #include <thread>
 #include "core/base/log.h"
+#include "raft/log/backlog_files.h"
 
 namespace skua::raft {
 
@@ -34,6 +35,13 @@ void waitForRoomToStart(const std::string& dir, const std::string& reserve, u64 
                        kLeastToStart >> 10);
         std::this_thread::sleep_for(std::chrono::seconds(1));
     }
+}
+
+MakeBacklogFile RoomWatch::backlogFiles(const store::KvRocksdb& rows) const {
+    const auto limit = [this, &rows](u64 used) {
+        return backlogLimit(rows.bytesOnDisk(), roomOf(dir_, segmentBytes_).free, used);
+    };
+    return backlogFilesIn(dir_, limit, [this] { return tight(); });
 }
 
 bool RoomWatch::makeReserve() const {

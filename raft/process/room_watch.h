@@ -59,6 +59,8 @@ public:
         const Room room = roomOf(dir_, segmentBytes_);
         return room.free < 4 * room.least;
     }
+    // They give way when the disk is tight. `rows` and this object outlive them.
+    MakeBacklogFile backlogFiles(const store::KvRocksdb& rows) const;
     // While this holds, the server makes no reserve, and its log begins with small segments.
     bool sparesDisk() const { return frugal_ && roomOf(dir_, segmentBytes_).free >= 4 * kMostLeastRoom; }
     bool folderLost() const { return !lost_.empty(); }

@@ -19,7 +19,6 @@
 #include "core/data/summed_file.h"
 #include "core/net/address.h"
 #include "core/net/advertise.h"
-#include "raft/log/backlog_files.h"
 #include "raft/log/log_cut.h"
 #include "raft/log/log_rest.h"
 #include "raft/process/cache_size.h"
@@ -111,7 +110,7 @@ public:
         own.store = dir_.logId();
         own.process = randomFromKernel();
         own.name = options_.name;
-        own.backlog_file = backlogFilesIn(dir_.path(), kBacklogBytes, [this] { return room_.tight(); });
+        own.backlog_file = room_.backlogFiles(*kv_);
         own.fetches = true;
         own.clock = [this] { return ring_.now(); };
         own.loops = rows_->ofOtherLoops();

@@ -12,7 +12,7 @@ protected:
     Behind() {
         keep = 2000;
         append = 500;
-        backlog = backlogFilesIn(testing::TempDir(), kRoom, [this] { return tight; });
+        backlog = backlogFilesIn(testing::TempDir(), [this](u64) { return room; }, [this] { return tight; });
     }
     void write(int entries) {
         for (int i = 0; i < entries; i++) propose(leader(), std::string(100, 'x')), settle();
@@ -50,6 +50,7 @@ protected:
     bool allSpaceIsFree() { return backlog()->append(std::string(kRoom, 'x')); }
 
     u32 away = 0;
+    u64 room = kRoom;
     bool tight = false;
 };
 
@@ -60,6 +61,21 @@ TEST_F(Behind, AFollowerCatchesUpWithoutASnapshotAndThenTheSpaceIsFreed) {
     EXPECT_TRUE(allSpaceIsFree());
     write(100);
     EXPECT_TRUE(allSpaceIsFree());
+}
+
+TEST_F(Behind, TheBacklogFollowsALimitThatGrows) {
+    miss(300);
+    room = 10 * kRoom;
+    write(1500);
+    EXPECT_TRUE(comeBack());
+}
+
+TEST(BacklogLimit, IsTheSizeOfTheRowsWithinHalfOfTheFreeSpace) {
+    constexpr u64 kGiB = 1u << 30;
+    EXPECT_EQ(backlogLimit(0, 900 * kGiB, 0), kGiB);
+    EXPECT_EQ(backlogLimit(200 * kGiB, 900 * kGiB, 0), 200 * kGiB);
+    EXPECT_EQ(backlogLimit(200 * kGiB, 100 * kGiB, 0), 50 * kGiB);
+    EXPECT_EQ(backlogLimit(200 * kGiB, 60 * kGiB, 40 * kGiB), 50 * kGiB); // What it has taken does not lower its limit.
 }
 
 TEST_F(Behind, AFollowerCatchesUpFromANewLeader) {
