@@ -176,6 +176,7 @@ Task<> watchWaiting(Life& life) {
             life.lost = std::move(lost);
             leaveWord(life.settings.lost_file, life.lost + "\n");
         }
+        life.waiting.space(life.mount.vfs.client.spaceWait.writersWait());
         if (life.waiting.any()) life.waiting.anybody(life.session.handled() > 0 || vfs::anyDue(life.mount.vfs));
         auto next = life.told.wait(life.ring, kLookEvery);
         told = co_await next;

@@ -73,6 +73,10 @@ std::vector<std::string> Waiting::sentences() const {
     return all;
 }
 
+void Waiting::space(bool waits) {
+    if (waits != kinds_.contains("space")) set("space", waits ? "the disks are full, and past versions may be purged early" : "");
+}
+
 void Waiting::group(GroupId group, bool waits) {
     const bool before = !groups_.empty();
     if (waits) groups_.insert(group);

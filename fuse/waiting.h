@@ -17,6 +17,7 @@ class Waiting {
 public:
     explicit Waiting(std::string file) : file_(std::move(file)) {}
     void disks(const std::string& missing) { set("disks", missing); } // empty: nobody waits any more
+    void space(bool waits);
     void group(GroupId group, bool waits);
     // Whether anybody is there who waits: a program, or bytes to be committed. What a program asked for that was interrupted is
     // asked on, for nobody.

@@ -58,7 +58,10 @@ Task<Result<>> SpaceWait::askShards() {
     co_return Ok{};
 }
 
+bool SpaceWait::writersWait() const { return client_.clock.now() < waitsUntil_; }
+
 Task<> SpaceWait::rest() {
+    waitsUntil_ = {client_.clock.now().value + kLookForRoom + kOutlookLasts};
     if (const Monotonic now = client_.clock.now(); now >= explainAgain_) {
         explainAgain_ = {now.value + kMinute};
         const std::string why = "the disks are full, and past versions may be purged early to make room";
@@ -85,6 +88,7 @@ Task<bool> SpaceWait::pause(Monotonic since) {
     if (askAgain_.value < since.value + kOutlookLasts && reservedDataWaits && reservedDataWaits()) askAgain_ = {};
     // It waits long enough for a change of leader. A shard that stays away delays writers only once.
     if (client_.clock.now() >= askAgain_ || outlookAsked_.underWay()) {
+        if (writersWait()) waitsUntil_ = {client_.clock.now().value + kOutlookWithin + kLookForRoom};
         auto answer = outlookAsked_.ask(client_.clock, client_.services.background(), kOutlookWithin, askShards());
         (void)co_await std::move(answer);
     }

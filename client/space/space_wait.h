@@ -55,6 +55,7 @@ public:
     Task<bool> pauseForParity(Monotonic since);
     // NoSpace: a file with so much data would use up all past versions, and still not fit.
     Task<Result<>> checkFile(Policy policy, u64 bytes);
+    bool writersWait() const;
     void fileRemoved() { askAgain_ = {}; }
     void stop() { stopped_ = true; }
 
@@ -68,7 +69,7 @@ private:
 
     Client& client_;
     SpacePatience patience_;
-    Monotonic askAgain_, explainAgain_;
+    Monotonic askAgain_, explainAgain_, waitsUntil_;
     SharedQuestion outlookAsked_;
     bool stopped_ = false;
 };

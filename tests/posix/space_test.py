@@ -195,15 +195,20 @@ def a_copy_that_can_never_fit_leaves_past_versions_alone():
 
 
 @promise
-def the_file_of_a_killed_writer_can_be_removed_while_it_waits_for_space():
+def status_names_a_writer_that_waits_for_space_and_its_file_can_be_removed_once_it_is_killed():
+    def status_names_the_wait():
+        return f"programs that use {m} have been waiting for space".encode() in c.skua("status", check=False).stdout
+
     with Cluster(**SMALL_DISKS) as c:
         m, _ = fill_with_past_versions(c)
         with subprocess.Popen(["dd", "if=/dev/zero", f"of={m}/new", "bs=1M", "count=1000"]) as writer:
             try:
                 wait_for(lambda: run("grep", "-rqs", "--include=mount*", "writers are waiting: .* may be purged early", c.dir, check=False).returncode == 0, 60, "the wait")
+                wait_for(status_names_the_wait, 10, "the wait in the status")
             finally:
                 writer.kill()
         run("rm", f"{m}/new", timeout=15)
+        wait_for(lambda: not status_names_the_wait(), 30, "the end of the wait in the status")
         assert os.listdir(m) == []
 
 
