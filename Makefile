@@ -109,7 +109,7 @@ LIB_core   := $(filter-out $(LIB_store),$(call sources,core))
 # The parts of `skua` that handle every row of a cluster, a listing or a mirror, or that measure. They are optimised.
 LIB_bulk   := $(addprefix client/admin/,backup_file.cc fsck_join.cc sorted_records.cc) \
     $(addprefix client/cli/,bench/bench_io_run.cc bench/bench_meta.cc command.cc files/find.cc files/ls.cc) \
-    $(addprefix client/tree/snapshots/,file_copies.cc images.cc mirror.cc restore.cc tree_sync.cc)
+    $(addprefix client/tree/snapshots/,changes.cc copy_progress.cc file_copies.cc images.cc mirror.cc restore.cc scratch_rows.cc tree_sync.cc)
 LIB_cli    := $(filter-out $(LIB_bulk),$(call sources,client/cli))
 LIB_mounts := $(call sources,client/mounts)
 LIB_keys   := $(addprefix client/admin/,calls.cc keys.cc lookup.cc)

@@ -163,10 +163,11 @@ def mirror(rig):
     local = lambda *words: rig.skua(*words, "--config", site + "/skua.conf")
     rig.skua("admin", "key", "add", "mirror", "--rights", "policy,purge", "-o", key)
     rig.skua("cluster", "up", "--dir", site, "--disks", 6, "--shards", 4)
-    for volume in ("/mirror-large", "/mirror-small"):
+    for volume in ("/mirror-large", "/mirror-huge", "/mirror-small"):
         rig.skua("volume", "create", volume)
         local("volume", "create", volume)
     parallel(lambda n: write(f"{rig.mnt}/mirror-large/{n}", 256 * MIB), 4)
+    write(f"{rig.mnt}/mirror-huge/file", 1100 * MIB)
     for n in range(small_files):
         os.makedirs(f"{rig.work}/small/{n % 100}", exist_ok=True)
         pathlib.Path(f"{rig.work}/small/{n % 100}/{n}").write_bytes(os.urandom(4096))
@@ -177,6 +178,8 @@ def mirror(rig):
     try:
         done = copy("/mirror-large")
         yield at_least("a mirror's first copy over 400 Mbit/s with 50 ms and TLS: large files / the link", done["bytes"] / done["seconds"] / 50e6, 0.8)
+        done = copy("/mirror-huge")
+        yield at_least("the same: one file of over 1 GiB, which is copied in steps / the link", done["bytes"] / done["seconds"] / 50e6, 0.8)
         done = copy("/mirror-small")
         yield at_least("the same: files of 4 KiB", done["files"] / done["seconds"], 1000, "/s")
     finally:

@@ -8,6 +8,7 @@
 #include "client/tree/snapshots/mirror.h"
 #include "client/tree/snapshots/restore.h"
 #include "core/base/values.h"
+#include "core/store/kv_memory.h"
 
 namespace skua::cli {
 
@@ -99,10 +100,15 @@ Task<Result<>> diff(Client& client, VolumeRef volume, SnapshotOptions o) {
     CO_TRY(const SnapshotInfo from, co_await client::findSnapshot(client, volume, o.name));
     SnapshotInfo to = client::kPresentState;
     if (!o.other.empty()) { CO_TRY(to, co_await client::findSnapshot(client, volume, o.other)); }
-    CO_TRY(const client::Changes changes, co_await client::changesBetween(client, volume, from, to));
+    store::KvMemory memory;
+    client::Changes changes(memory);
+    CO_TRY_OK(co_await changes.find(client, volume, from, to));
     if (o.none) {
-        if (o.json) print(nlohmann::json{{"names", changes.entries.size()}, {"inodes", changes.inodes.size()}});
-        else print(fmt::format("{} names and {} inodes differ\n", changes.entries.size(), changes.inodes.size()));
+        u64 names = 0, inodes = 0;
+        for (auto all = changes.entries(); all.next();) names++;
+        for (auto all = changes.inodes(); all.next();) inodes++;
+        if (o.json) print(nlohmann::json{{"names", names}, {"inodes", inodes}});
+        else print(fmt::format("{} names and {} inodes differ\n", names, inodes));
         co_return Ok{};
     }
     const client::SnapshotTree before(client, volume, from), after(client, volume, to);

@@ -6,20 +6,6 @@ namespace {
 
 constexpr std::size_t kLongestPath = 1u << 20; // In the present, names of different moments can form a loop.
 
-Task<> addChangesOf(Client& client, ShardId shard, shard::DiffSnapshots request, Changes& changes, Result<>& outcome) {
-    while (outcome) {
-        auto reply = co_await client.metadata.caller().query(groupOf(shard), request);
-        if (!reply) outcome = reply.error();
-        if (!reply) break;
-        for (const shard::EntryChange& one : reply->entries) changes.entries[{one.dir, one.name}] = one;
-        for (const shard::InodeChange& one : reply->inodes) changes.inodes[one.inode] = one;
-        for (const shard::RangeChange& one : reply->ranges) changes.ranges[one.content].add(one.from, one.to);
-        if (!reply->next) break;
-        request.cursor = *reply->next;
-    }
-    co_return Ok{};
-}
-
 // The paths of inodes in one snapshot.
 class Paths {
 public:
@@ -88,29 +74,64 @@ bool isModified(const shard::InodeChange& change) {
 
 } // namespace
 
+Changes::Changes(store::Kv& kv, u8 first_slot)
+    : entries_(kv, first_slot), inodes_(kv, static_cast<u8>(first_slot + 1)), ranges_(kv, static_cast<u8>(first_slot + 2)) {}
+
+Task<> Changes::addShard(Client& client, ShardId shard, shard::DiffSnapshots request, bool backwards, Result<>& outcome) {
+    while (outcome) {
+        auto reply = co_await client.metadata.caller().query(groupOf(shard), request);
+        if (!reply) outcome = reply.error();
+        if (!reply) break;
+        for (shard::EntryChange& one : reply->entries) {
+            if (backwards) std::swap(one.before, one.after);
+            entries_.put(one, one.dir, one.name);
+        }
+        for (shard::InodeChange& one : reply->inodes) {
+            if (backwards) std::swap(one.before, one.after);
+            inodes_.put(one, one.inode);
+        }
+        for (const shard::RangeChange& one : reply->ranges) ranges_.put(one, one.content, one.from, one.to);
+        if (!reply->next || !intact()) break;
+        request.cursor = *reply->next;
+    }
+    co_return Ok{};
+}
+
+Task<Result<>> Changes::find(Client& client, VolumeRef volume, SnapshotInfo from, SnapshotInfo to) {
+    const shard::DiffSnapshots request{volume.id, std::min(from.id, to.id), std::max(from.id, to.id), {}};
+    Result<> outcome = Ok{};
+    TaskGroup shards;
+    for (u16 n = 0; n < std::min(from.shards, to.shards) && from.id != to.id; n++)
+        shards.spawn(addShard(client, ShardId{n}, request, to.id < from.id, outcome));
+    co_await shards.all();
+    CO_TRY_OK_AT(volume.path, outcome);
+    co_return intact();
+}
+
+std::optional<shard::InodeChange> Changes::of(InodeId inode) const { return inodes_.get(inode); }
+
 std::optional<Ranges> Changes::editedIn(const shard::InodeChange& change) const {
     if (!change.before || !change.after || change.before->content != change.after->content) return std::nullopt;
     if (std::min(change.before->size, change.after->size) <= kMaxInline) return std::nullopt; // It may have no spans.
-    const auto found = ranges.find(change.after->content);
-    Ranges edited = found == ranges.end() ? Ranges() : found->second;
+    Ranges edited;
+    for (auto all = ranges_.scan(change.after->content); const auto one = all.next();) edited.add(one->from, one->to);
+    if (!intact()) return std::nullopt;
     edited.add(change.before->size, change.after->size);
     edited.remove(change.after->size, kMaxFileSize);
     return edited;
 }
 
-Task<Result<Changes>> changesBetween(Client& client, VolumeRef volume, SnapshotInfo from, SnapshotInfo to) {
-    const shard::DiffSnapshots request{volume.id, std::min(from.id, to.id), std::max(from.id, to.id), {}};
-    Changes changes;
-    Result<> outcome = Ok{};
-    TaskGroup shards;
-    for (u16 n = 0; n < std::min(from.shards, to.shards) && from.id != to.id; n++)
-        shards.spawn(addChangesOf(client, ShardId{n}, request, changes, outcome));
-    co_await shards.all();
-    CO_TRY_OK_AT(volume.path, outcome);
-    if (from.id < to.id) co_return changes;
-    for (auto& one : changes.entries) std::swap(one.second.before, one.second.after);
-    for (auto& one : changes.inodes) std::swap(one.second.before, one.second.after);
-    co_return changes;
+bool Changes::empty() const {
+    if (entries().next()) return false;
+    for (auto all = inodes(); const auto one = all.next();)
+        if (one->before && one->after) return false;
+    return true;
+}
+
+Result<> Changes::intact() const {
+    TRY_OK(entries_.intact());
+    TRY_OK(inodes_.intact());
+    return ranges_.intact();
 }
 
 Task<Result<std::vector<ChangedPath>>> pathsOfChanges(const SnapshotTree& from, const SnapshotTree& to, const Changes& changes) {
@@ -118,26 +139,25 @@ Task<Result<std::vector<ChangedPath>>> pathsOfChanges(const SnapshotTree& from, 
     Paths before(from), after(to);
     std::vector<ChangedPath> all;
     std::multimap<InodeId, std::string> removed;
-    for (const auto& one : changes.entries) {
-        if (one.second.before.none()) continue;
-        CO_TRY(const std::string dir, co_await before.ofDirectory(one.second.dir));
-        removed.emplace(one.second.before, dir + "/" + one.second.name);
+    for (auto entries = changes.entries(); const auto one = entries.next();) {
+        if (one->before.none()) continue;
+        CO_TRY(const std::string dir, co_await before.ofDirectory(one->dir));
+        removed.emplace(one->before, dir + "/" + one->name);
     }
-    for (const auto& one : changes.entries) {
-        if (one.second.after.none()) continue;
-        CO_TRY(const std::string dir, co_await after.ofDirectory(one.second.dir));
-        const auto old = removed.extract(one.second.after);
-        all.push_back(
-            {old ? Kind::kRenamed : Kind::kAdded, dir + "/" + one.second.name, old ? old.mapped() : "", one.second.after});
+    for (auto entries = changes.entries(); const auto one = entries.next();) {
+        if (one->after.none()) continue;
+        CO_TRY(const std::string dir, co_await after.ofDirectory(one->dir));
+        const auto old = removed.extract(one->after);
+        all.push_back({old ? Kind::kRenamed : Kind::kAdded, dir + "/" + one->name, old ? old.mapped() : "", one->after});
     }
     for (const auto& one : removed) all.push_back({Kind::kRemoved, one.second, "", one.first});
     std::map<InodeId, u32> files;
-    for (const auto& one : changes.inodes) {
-        if (!isModified(one.second)) continue;
-        if (!one.first.isDirectory()) files[one.first] = one.second.after->nlink;
-        if (!one.first.isDirectory()) continue;
-        CO_TRY(const std::string dir, co_await after.ofDirectory(one.first));
-        all.push_back({Kind::kModified, dir.empty() ? "/" : dir, "", one.first});
+    for (auto inodes = changes.inodes(); const auto one = inodes.next();) {
+        if (!isModified(*one)) continue;
+        if (!one->inode.isDirectory()) files[one->inode] = one->after->nlink;
+        if (!one->inode.isDirectory()) continue;
+        CO_TRY(const std::string dir, co_await after.ofDirectory(one->inode));
+        all.push_back({Kind::kModified, dir.empty() ? "/" : dir, "", one->inode});
     }
     CO_TRY(const auto names, co_await after.namesOf(std::move(files)));
     for (const shard::EntryChange& name : names) {

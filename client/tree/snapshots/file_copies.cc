@@ -1,15 +1,15 @@
 #include "client/tree/snapshots/file_copies.h"
 
 #include <sys/stat.h>
-#include "client/data/edit.h"
+#include "core/data/geometry.h"
 
 namespace skua::client {
 
 namespace {
 
 constexpr u64 kMedium = 256u << 10, kLarge = 8u << 20;
-constexpr u64 kBytesAtOnce = 32u << 20; // of an edit, or of a comparison
-constexpr std::size_t kPiecesAtOnce = 256;
+constexpr std::size_t kRunsAtOnce = 256;
+constexpr u64 kLeastEdit = 32u << 20;
 
 bool sameAttributes(const Attributes& a, const Attributes& b) {
     return a.mode == b.mode && a.uid == b.uid && a.gid == b.gid && a.mtime == b.mtime;
@@ -31,7 +31,8 @@ Task<Result<Xattrs>> storedXattrsOf(Metadata& metadata, shard::DirEntry entry) {
     co_return all;
 }
 
-Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& source, InodeId dir, InodeId inode, Wall mtime) {
+Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& source, InodeId dir, InodeId inode,
+                                    std::optional<Wall> mtime) {
     CO_TRY_OK(co_await appendAll(writer, source));
     shard::SetContent set;
     set.inode = inode;
@@ -94,14 +95,23 @@ Task<FileCopies::Turn> FileCopies::turnFor(u64 size) {
     co_return Turn(permits);
 }
 
-Task<Result<Attributes>> FileCopies::createFile(InodeId dir, shard::DirEntry from) {
+Task<Result<Attributes>> FileCopies::put(InodeId dir, shard::DirEntry from, Source& bytes) {
     const Attributes a = *from.attributes;
-    const Turn turn = co_await turnFor(a.size);
     PutOptions options{a.mode, {a.uid, a.gid}, a.atime, a.mtime, false, {}, {}};
     CO_TRY(options.xattrs, co_await storedXattrsOf(source_.metadata(), from));
-    CO_TRY(const auto reader, co_await source_.open(a.inode));
-    LimitedSource bytes(*reader, *this);
     co_return co_await target_.putFileAt(dir, from.name, options, bytes);
+}
+
+Task<Result<Attributes>> FileCopies::createFile(InodeId dir, shard::DirEntry from) {
+    const Turn turn = co_await turnFor(from.attributes->size);
+    CO_TRY(const auto reader, co_await source_.open(from.attributes->inode));
+    LimitedSource bytes(*reader, *this);
+    co_return co_await put(dir, from, bytes);
+}
+
+Task<Result<Attributes>> FileCopies::createEmpty(InodeId dir, shard::DirEntry from) {
+    MemorySource nothing("");
+    co_return co_await put(dir, from, nothing);
 }
 
 Task<Result<Attributes>> FileCopies::create(InodeId dir, shard::DirEntry from) {
@@ -126,32 +136,64 @@ Task<Result<Attributes>> FileCopies::create(InodeId dir, shard::DirEntry from) {
     co_return made;
 }
 
+Task<Result<Attributes>> FileCopies::replace(InodeId dir, InodeId to, Source& bytes, std::optional<Wall> mtime) {
+    CO_TRY(const Policy policy, co_await target_.metadata().policyOf(dir));
+    FileWriter writer(target_.client(), policy, to.shard());
+    const auto done = co_await setContent(target_.client(), writer, bytes, dir, to, mtime);
+    if (!done) co_await writer.giveUp();
+    co_return done;
+}
+
 Task<Result<Attributes>> FileCopies::replaceBytes(InodeId dir, Attributes from, InodeId to) {
     const Turn turn = co_await turnFor(from.size);
-    CO_TRY(const Policy policy, co_await target_.metadata().policyOf(dir));
     CO_TRY(const auto reader, co_await source_.open(from.inode));
     LimitedSource bytes(*reader, *this);
-    FileWriter writer(target_.client(), policy, to.shard());
-    const auto done = co_await setContent(target_.client(), writer, bytes, dir, to, from.mtime);
-    if (!done) co_await writer.giveUp();
+    const auto done = co_await replace(dir, to, bytes, from.mtime);
     tally_.files += done ? 1 : 0;
     co_return done;
 }
 
+Task<Result<Attributes>> FileCopies::commit(Edit edit, u64 reached, CopyProgress* progress) {
+    if (progress) progress->prepare(edit);
+    const auto done = co_await editFile(target_.client(), std::move(edit));
+    if (progress && done) progress->reached(reached, *done);
+    if (done.code() != Code::OutcomeUnknown) co_return done;
+    co_return Error(done.code(), "the target did not answer a write, or somebody else has changed the copy; try again");
+}
+
 Task<Result<Attributes>> FileCopies::copyRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges) {
     const Turn turn = co_await turnFor(ranges.bytes());
+    co_return co_await editRanges(dir, from, to, std::move(ranges), nullptr);
+}
+
+// The copy stays as it is until its turn has come, so that a promotion has few files to undo.
+Task<Result<Attributes>> FileCopies::copyLarge(InodeId dir, Attributes from, Attributes to, std::optional<Ranges> ranges,
+                                               CopyProgress& progress) {
+    const Turn turn = co_await turnFor(kMaxFileSize);
+    if (!progress.resume(to)) {
+        MemorySource nothing("");
+        if (!ranges && to.size > 0) { CO_TRY(to, co_await replace(dir, to.inode, nothing, std::nullopt)); }
+        CO_TRY_OK(progress.begin(to));
+    }
+    if (!ranges) ranges.emplace().add(0, from.size);
+    ranges->remove(0, progress.done());
+    co_return co_await editRanges(dir, from, to.inode, std::move(*ranges), &progress);
+}
+
+Task<Result<Attributes>> FileCopies::editRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges, CopyProgress* progress) {
     Edit empty;
     empty.inode = to;
     empty.size = from.size;
     CO_TRY(empty.policy, co_await target_.metadata().policyOf(dir));
     CO_TRY(const auto reader, co_await source_.open(from.inode));
-    reader->setReadAhead(0);
+    if (ranges.count() != 1 || ranges.begin()->second != from.size) reader->setReadAhead(0); // It would fetch unwanted bytes.
     Edit edit = empty;
-    u64 gathered = 0;
+    const u64 span = geometry::maxSpan(empty.policy), most = editBytes_.value_or((kLeastEdit + span - 1) / span * span);
+    u64 gathered = 0, runs = 0;
     for (const auto& range : ranges) {
         for (u64 at = range.first; at < range.second;) {
             CO_TRY(const Run run, co_await reader->runAt(at));
-            const u64 length = std::min({run.end - at, range.second - at, run.hole ? kMaxFileSize : kBytesAtOnce - gathered});
+            const u64 length = std::min({run.end - at, range.second - at, run.hole ? kMaxFileSize : most - gathered});
             if (run.hole) {
                 edit.holes.push_back({at, {}});
                 edit.hole_lengths.push_back(length);
@@ -163,15 +205,15 @@ Task<Result<Attributes>> FileCopies::copyRanges(InodeId dir, Attributes from, In
                 tally_.bytes += length;
                 co_await limit_.take(length);
             }
-            if (gathered < kBytesAtOnce && edit.pieces.size() + edit.holes.size() < kPiecesAtOnce) continue;
-            CO_TRY_OK(co_await editFile(target_.client(), edit));
+            if (gathered < most && ++runs < kRunsAtOnce) continue;
+            CO_TRY_OK(co_await commit(edit, at, progress));
             edit = empty;
-            gathered = 0;
+            gathered = runs = 0;
         }
     }
     tally_.files++;
     edit.mtime = from.mtime; // Only now, so that a comparison does not take a half-copied file for equal.
-    co_return co_await editFile(target_.client(), edit);
+    co_return co_await commit(edit, from.size, progress);
 }
 
 Task<Result<>> FileCopies::copyTraits(shard::DirEntry from, shard::DirEntry to) {

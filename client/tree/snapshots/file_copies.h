@@ -4,10 +4,19 @@
 #pragma once
 
 #include "client/data/ranges.h"
+#include "client/tree/directory_pages.h"
+#include "client/tree/snapshots/copy_progress.h"
 #include "client/tree/snapshots/snapshots.h"
 #include "client/tree/walk.h"
 
 namespace skua::client {
+
+// Tests make these smaller.
+struct SyncSizes {
+    u32 names = kEntriesAtOnce; // of a directory, at once
+    std::optional<u64> edit{};  // bytes of one edit of the target; none: whole spans
+    u64 large_file = 1u << 30;  // With more bytes to copy, a file goes on after an interruption.
+};
 
 // Spreads bytes over time.
 class RateLimit {
@@ -24,14 +33,18 @@ private:
 // In all calls, `from` is an entry of the snapshot and `to` one of the target. Both have attributes.
 class FileCopies {
 public:
-    FileCopies(Client& source, Client& target, u64 bytes_per_s, Tally& tally)
-        : source_(source), target_(target), limit_(source.clock, bytes_per_s), tally_(tally) {}
+    FileCopies(Client& source, Client& target, u64 bytes_per_s, std::optional<u64> edit_bytes, Tally& tally)
+        : source_(source), target_(target), limit_(source.clock, bytes_per_s), editBytes_(edit_bytes), tally_(tally) {}
 
     // Under the name of `from`. A directory is empty and private until copyTraits().
     Task<Result<Attributes>> create(InodeId dir, shard::DirEntry from);
-    // These two use the policy of `dir`.
+    Task<Result<Attributes>> createEmpty(InodeId dir, shard::DirEntry from);
+    // These three use the policy of `dir`.
     Task<Result<Attributes>> replaceBytes(InodeId dir, Attributes from, InodeId to);
     Task<Result<Attributes>> copyRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges);
+    // Copies what `progress` lacks of these ranges, or of all bytes. The copy does not get the modification time.
+    Task<Result<Attributes>> copyLarge(InodeId dir, Attributes from, Attributes to, std::optional<Ranges> ranges,
+                                       CopyProgress& progress);
     // Mode, owner, times and extended attributes, as far as they differ.
     Task<Result<>> copyTraits(shard::DirEntry from, shard::DirEntry to);
     Task<Result<bool>> sameTraits(shard::DirEntry from, shard::DirEntry to);
@@ -41,10 +54,15 @@ private:
     class Turn;
     class LimitedSource;
     Task<Turn> turnFor(u64 size);
+    Task<Result<Attributes>> put(InodeId dir, shard::DirEntry from, Source& bytes);
     Task<Result<Attributes>> createFile(InodeId dir, shard::DirEntry from);
+    Task<Result<Attributes>> replace(InodeId dir, InodeId to, Source& bytes, std::optional<Wall> mtime);
+    Task<Result<Attributes>> editRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges, CopyProgress* progress);
+    Task<Result<Attributes>> commit(Edit edit, u64 reached, CopyProgress* progress);
 
     FileSystem source_, target_;
     RateLimit limit_;
+    const std::optional<u64> editBytes_;
     Tally& tally_;
     Semaphore large_{4}, medium_{32};
 };

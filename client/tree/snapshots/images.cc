@@ -1,5 +1,7 @@
 #include "client/tree/snapshots/images.h"
 
+#include "client/tree/snapshots/scratch_rows.h"
+
 namespace skua::client {
 
 namespace {
@@ -12,6 +14,7 @@ struct OfInode {
 };
 using BySource = store::Table<'s', OfInode, Image>;
 using ByTarget = store::Table<'t', OfInode, OfInode>;
+using PartialCopies = store::Table<'p', OfInode, PartialCopy>; // by source
 
 } // namespace
 
@@ -31,16 +34,29 @@ void Images::put(InodeId source, const Image& image) {
     if (image.target.none() && !sameVolume_) BySource::erase(changes, {source});
     else BySource::put(changes, {source}, image);
     if (!image.target.none()) ByTarget::put(changes, {image.target}, {source});
+    if (PartialCopies::has(kv_, {source})) PartialCopies::erase(changes, {source});
+    write(changes);
+}
+
+void Images::write(const store::Transaction& changes) {
     failed_ = !kv_.write(changes.writes()) || failed_;
     if (clock_.now().value > flushed_.value + kFlushEvery) (void)flush();
 }
 
 void Images::forget(InodeId source) { put(source, {}); }
 
+std::optional<PartialCopy> Images::partialCopyOf(InodeId source) const { return PartialCopies::get(kv_, {source}); }
+
+void Images::putPartialCopy(InodeId source, const PartialCopy& copy) {
+    store::Transaction changes(kv_);
+    PartialCopies::put(changes, {source}, copy);
+    write(changes);
+}
+
 Result<> Images::flush() {
     flushed_ = clock_.now();
     failed_ = !kv_.flush() || kv_.failed() || failed_;
-    if (failed_) return Error(Code::Io, "the mirror's --state folder cannot be read or written");
+    if (failed_) return stateFolderFailed();
     return Ok{};
 }
 

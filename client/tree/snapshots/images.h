@@ -17,6 +17,14 @@ struct Image {
     FIELDS(target, source, made, round)
 };
 
+// A large file whose copy has not ended (copy_progress.h).
+struct PartialCopy {
+    shard::ContentVersion source, begun; // of the source, and of the copy before its first edit
+    u64 done = 0;                        // The bytes before this offset are right.
+    Generation since;                    // of the copy, from which on that holds
+    FIELDS(source, begun, done, since)
+};
+
 class Images {
 public:
     // `same_volume`: an inode without a row is its own image.
@@ -25,12 +33,17 @@ public:
 
     std::optional<Image> find(InodeId source) const;
     InodeId sourceOf(InodeId target) const; // none: it is no image
+    // These two also end a partial copy.
     void put(InodeId source, const Image& image);
     void forget(InodeId source);
+    std::optional<PartialCopy> partialCopyOf(InodeId source) const;
+    void putPartialCopy(InodeId source, const PartialCopy& copy);
     // Io: a row could not be read or written, at any time so far.
     Result<> flush();
 
 private:
+    void write(const store::Transaction& changes);
+
     store::Kv& kv_;
     Clock& clock_;
     const bool sameVolume_;

@@ -85,7 +85,7 @@ Result<> Mirror::store(const State& state) {
     store::Batch row;
     row.put(kStateKey, wire::encode(state));
     if (state_.write(row) && state_.flush()) return Ok{};
-    return Error(Code::Io, "the mirror's --state folder cannot be written");
+    return stateFolderFailed();
 }
 
 Wall Mirror::copiedUpTo() const { return load().done.taken; }
@@ -97,8 +97,9 @@ Task<Result<>> Mirror::checkTarget(SnapshotList list, bool interrupted) {
     if (newest(list, isPromotion).id > copy.id) co_return needsOverwrite(to_, "was promoted");
     if (interrupted) co_return Ok{};
     if (copy.note == targetNote_) {
-        CO_TRY(const Changes changes, co_await changesBetween(target_, to_, copy, kPresentState));
-        if (changes.empty()) co_return Ok{};
+        Changes changes(state_);
+        CO_TRY_OK(co_await changes.find(target_, to_, copy, kPresentState));
+        if (changes.empty()) co_return changes.intact();
         co_return needsOverwrite(to_, "has changed since its snapshot " + copy.name + " (`skua snapshot diff` shows how)");
     }
     CO_TRY_AT(to_.path, const Attributes top, co_await target_.metadata.getAttr(to_.top()));
@@ -125,7 +126,7 @@ Task<Result<>> Mirror::begin(State& state, MirrorOptions options, MirrorRound& r
         // As the newest copy, it also ends a promotion. It never passes for a copy of the source.
         CO_TRY(const SnapshotInfo kept, co_await createSnapshotNow(target_, to_, "overwritten", kOverwritten));
         round.overwritten = kept.name;
-        if (!state_.replace("", "\xff", {})) co_return Error(Code::Io, "the mirror's --state folder cannot be written");
+        if (!state_.replace("", "\xff", {})) co_return stateFolderFailed();
         state = {pair, {}, {}, first, false};
         co_return store(state);
     }
@@ -157,15 +158,16 @@ Task<Result<SnapshotInfo>> Mirror::takeTwin(std::string name) {
 Task<Result<SnapshotInfo>> Mirror::copy(State state, MirrorOptions options, MirrorRound& round, Tally& tally) {
     CO_TRY(const SnapshotList there, co_await listSnapshots(target_, to_));
     const SnapshotInfo previous = newest(there, isCopy);
-    Changes changes, begun;
+    Changes changes(state_), begun(state_, Changes::kSlots), made(state_, 2 * Changes::kSlots);
     if (state.incremental) {
-        CO_TRY(changes, co_await changesBetween(source_, from_, state.done, state.pending));
-        CO_TRY(begun, co_await changesBetween(target_, to_, previous, kPresentState));
+        CO_TRY_OK(co_await changes.find(source_, from_, state.done, state.pending));
+        CO_TRY_OK(co_await begun.find(target_, to_, previous, kPresentState));
     }
     const SnapshotTree source(source_, from_, state.pending);
     Images images(state_, source_.clock, /*same_volume=*/false);
     const std::string staging = ".skua-mirror-" + std::to_string(state.pending.id.value);
-    TreeSync sync(source, target_, to_, images, {state.pending.id, staging, &begun, options.verify, options.bytes_per_s}, tally);
+    const SyncOptions how{state.pending.id, staging, &begun, options.verify, options.bytes_per_s, options.sizes};
+    TreeSync sync(source, target_, to_, images, state_, how, tally);
     const Changes* const known = state.incremental ? &changes : nullptr;
     CO_TRY_OK_AT(to_.path, co_await sync.run(known));
     round.compared = !state.incremental;
@@ -174,10 +176,8 @@ Task<Result<SnapshotInfo>> Mirror::copy(State state, MirrorOptions options, Mirr
     CO_TRY(const SnapshotInfo twin, co_await takeTwin(state.pending.name));
     if (previous.note != targetNote_) co_return twin;
     const SnapshotTree copied(target_, to_, twin);
-    const auto made = co_await changesBetween(target_, to_, previous, twin);
-    Result<> checked = Ok{};
-    if (made) checked = co_await sync.check(copied, *made);
-    else checked = made.error();
+    Result<> checked = co_await made.find(target_, to_, previous, twin);
+    if (checked) checked = co_await sync.check(copied, made);
     if (checked) co_return twin;
     CO_TRY_OK(co_await deleteSnapshot(target_, to_, twin.name));
     if (checked.code() != Code::Conflict) co_return checked.error();
@@ -209,7 +209,9 @@ Task<Result<MirrorRound>> Mirror::round(MirrorOptions options, Tally& tally) {
     CO_TRY_OK(co_await begin(state, options, round));
     const auto twin = co_await copy(state, options, round, tally);
     // The fault may lie in this snapshot. Without it, the next round takes a new one, and compares the trees.
-    if (std::ranges::count(kFaultsOfSnapshot, twin.code()) > 0) (void)co_await deleteSnapshot(source_, from_, state.pending.name);
+    // If the state cannot be written, that is the fault.
+    if (std::ranges::count(kFaultsOfSnapshot, twin.code()) > 0 && store(state))
+        (void)co_await deleteSnapshot(source_, from_, state.pending.name);
     CO_TRY_OK(twin);
     round.snapshot = state.done = std::exchange(state.pending, {});
     state.done_there = twin->id;

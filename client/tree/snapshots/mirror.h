@@ -5,8 +5,7 @@
 // the state or a snapshot is lost, the round compares both trees instead.
 #pragma once
 
-#include "client/tree/snapshots/snapshots.h"
-#include "client/tree/walk.h"
+#include "client/tree/snapshots/file_copies.h"
 #include "core/store/kv.h"
 
 namespace skua::client {
@@ -16,6 +15,7 @@ struct MirrorOptions {
     bool verify = false;    // Compare all bytes.
     u64 bytes_per_s = 0;
     u32 keep = 1; // of the mirror's snapshots in the target
+    SyncSizes sizes{};
 };
 
 struct MirrorRound {

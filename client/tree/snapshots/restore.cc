@@ -11,7 +11,8 @@ namespace {
 // A volume's files are not in the snapshot, so the restore must not remove its top directory, or make a plain one instead.
 Task<Result<>> checkOtherVolumes(Client& client, VolumeRef volume, SnapshotInfo wanted, const Changes& changes) {
     if (!volume.id.none()) co_return Ok{};
-    bool changed = std::ranges::any_of(changes.inodes, [](const auto& one) { return one.second.foreign; });
+    bool changed = false;
+    for (auto inodes = changes.inodes(); const auto one = inodes.next();) changed = changed || one->foreign;
     CO_TRY(const auto others, co_await listVolumes(client));
     for (const Volume& other : others) changed = changed || other.id.shard().value >= wanted.shards;
     if (!changed) co_return Ok{};
@@ -22,13 +23,18 @@ Task<Result<>> checkOtherVolumes(Client& client, VolumeRef volume, SnapshotInfo 
 } // namespace
 
 Task<Result<bool>> restoreSnapshot(Client& client, VolumeRef volume, SnapshotInfo wanted, SnapshotInfo before, Tally& tally) {
-    CO_TRY(const Changes changes, co_await changesBetween(client, volume, before, wanted));
+    store::KvMemory memory;
+    Changes changes(memory);
+    CO_TRY_OK(co_await changes.find(client, volume, before, wanted));
     if (changes.empty()) co_return false;
     CO_TRY_OK(co_await checkOtherVolumes(client, volume, wanted, changes));
-    store::KvMemory memory;
     Images images(memory, client.clock, /*same_volume=*/true);
     const SnapshotTree source(client, volume, wanted);
-    TreeSync sync(source, client, volume, images, {before.id, ".skua-restore-" + std::to_string(before.id.value)}, tally);
+    SyncOptions options;
+    options.round = before.id;
+    options.staging = ".skua-restore-" + std::to_string(before.id.value);
+    options.sizes.large_file = kMaxFileSize; // Nothing remembers the progress, and users should see no half-copied file.
+    TreeSync sync(source, client, volume, images, memory, options, tally);
     CO_TRY_OK_AT(volume.path, co_await sync.run(&changes));
     co_return true;
 }

@@ -1,5 +1,6 @@
 #include "client/tree/snapshots/snapshots.h"
 
+#include "client/tree/directory_pages.h"
 #include "client/tree/volumes.h"
 #include "client/vfs/paths/path_error.h"
 #include "core/data/names.h"
@@ -157,16 +158,12 @@ Task<Result<std::optional<Attributes>>> SnapshotTree::find(InodeId inode) const 
 }
 
 Task<Result<std::vector<shard::DirEntry>>> entriesOf(Metadata& metadata, InodeId dir) {
-    constexpr u32 kAtOnce = 2048;
     std::vector<shard::DirEntry> all;
-    for (u64 cookie = 0;;) {
-        CO_TRY(auto some, co_await metadata.readDirFully(dir, cookie, kAtOnce));
-        for (shard::DirEntry& entry : some.entries) {
-            cookie = std::max(cookie, entry.cookie);
-            all.push_back(std::move(entry));
-        }
-        if (some.end || some.entries.empty()) co_return all;
+    for (DirectoryPages pages(metadata, dir); !pages.ended();) {
+        CO_TRY(auto entries, co_await pages.next());
+        std::ranges::move(entries, std::back_inserter(all));
     }
+    co_return all;
 }
 
 } // namespace skua::client

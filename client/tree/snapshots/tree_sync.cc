@@ -17,16 +17,27 @@ constexpr int kMoveAttempts = 4;
 shard::ContentVersion versionIn(const Attributes& a) { return {a.content, a.generation}; }
 shard::DirEntry entryOf(const std::string& name, const Attributes& a) { return {0, name, a.inode, a}; }
 
+Task<Result<std::optional<std::string>>> nameOfEntry(Metadata& metadata, InodeId dir, InodeId inode) {
+    std::optional<std::string> name;
+    for (DirectoryPages pages(metadata, dir); !pages.ended() && !name;) {
+        CO_TRY(const auto entries, co_await pages.next());
+        if (const auto found = std::ranges::find(entries, inode, &shard::DirEntry::inode); found != entries.end())
+            name = found->name;
+    }
+    co_return name;
+}
+
 } // namespace
 
-TreeSync::TreeSync(const SnapshotTree& source, Client& target, VolumeRef volume, Images& images, SyncOptions options,
-                   Tally& tally)
+TreeSync::TreeSync(const SnapshotTree& source, Client& target, VolumeRef volume, Images& images, store::Kv& scratch,
+                   SyncOptions options, Tally& tally)
     : source_(source),
       target_(target),
       volume_(std::move(volume)),
       images_(images),
       options_(std::move(options)),
-      copies_(source.client, target, options_.bytes_per_s, tally) {}
+      copies_(source.client, target, options_.bytes_per_s, options_.sizes.edit, tally),
+      toPlace_(scratch, kSlot) {}
 
 // A directory waits for what is in it, so it runs in its parent's task if all permits are taken.
 Task<> TreeSync::start(TaskGroup& group, Task<Result<>> work, bool directory) {
@@ -115,15 +126,16 @@ Task<Result<>> TreeSync::clear(Pair& pair) {
     co_return Ok{};
 }
 
-Task<Result<>> TreeSync::lookAndClear(Pair& pair, InodeId wanted) {
+Task<Result<>> TreeSync::lookAndClear(Pair pair, InodeId wanted) {
     CO_TRY(const auto attributes, co_await source_.find(wanted));
     if (attributes) pair.wanted = entryOf(pair.name, *attributes);
     else if (!wanted.none()) co_return pathError(Code::Corrupt, pair.name + ": the snapshot has the name, but not its inode");
     const auto there = co_await target_.metadata().lookup(pair.dir, pair.name);
-    if (there.code() == Code::NotFound || (there && isAlias(there->inode))) co_return Ok{};
-    CO_TRY_OK_AT(pair.name, there);
-    pair.there = entryOf(pair.name, there->attributes);
-    co_return co_await clear(pair);
+    if (there.code() != Code::NotFound) { CO_TRY_OK_AT(pair.name, there); }
+    if (there && !isAlias(there->inode)) pair.there = entryOf(pair.name, there->attributes);
+    CO_TRY_OK(co_await clear(pair));
+    if (pair.wanted) toPlace_.put(pair, pair.dir, pair.name);
+    co_return Ok{};
 }
 
 // --- step 2 --------------------------------------------------------------------------------------------------
@@ -136,8 +148,8 @@ Task<Result<>> TreeSync::moveDirectory(InodeId moved, InodeId dir, std::string n
         CO_TRY(const InodeId parent, co_await metadata.getParent(moved));
         std::string old = toHex(moved.value);
         if (std::ranges::count(staging_ | std::views::values, parent) == 0) {
-            CO_TRY(const auto entries, co_await entriesOf(metadata, parent));
-            if (const auto found = std::ranges::find(entries, moved, &Entry::inode); found != entries.end()) old = found->name;
+            CO_TRY(const auto found, co_await nameOfEntry(metadata, parent, moved));
+            old = found.value_or(old);
         }
         const auto done = co_await metadata.rename(parent, old, dir, name, moved, flags);
         if (done.code() == Code::NotFound && attempt < kMoveAttempts) continue;
@@ -170,6 +182,11 @@ Task<Result<>> TreeSync::placeFile(Pair pair) {
     } else if (pair.there && pair.wanted->attributes->nlink > 1) { // It may have been updated under another name.
         CO_TRY(pair.there, co_await inTarget(pair.there->inode));
     }
+    if (!pair.there && isLarge(pair.wanted->attributes->stored)) {
+        CO_TRY(const Attributes empty, co_await copies_.createEmpty(pair.dir, *pair.wanted));
+        images_.put(source, {empty.inode, {}, versionIn(empty), options_.round});
+        pair.there = entryOf(pair.name, empty);
+    }
     if (pair.there) co_return co_await update(pair.dir, *pair.wanted, *pair.there);
     CO_TRY(const Attributes made, co_await copies_.create(pair.dir, *pair.wanted));
     images_.put(source, {made.inode, versionOf(*pair.wanted), versionIn(made), options_.round});
@@ -195,25 +212,47 @@ Task<Result<>> TreeSync::place(Pair pair) {
     co_return Ok{};
 }
 
-Task<Result<>> TreeSync::syncDirectory(Entry from, InodeId to, bool empty) {
+Task<Result<std::map<std::string, TreeSync::Pair>>> TreeSync::clearPage(InodeId dir, PairedPages::Page page) {
     std::map<std::string, Pair> pairs;
-    CO_TRY(std::vector<Entry> entries, co_await entriesOf(source_.client.metadata, from.inode));
-    for (Entry& entry : entries) {
+    for (Entry& entry : page.left) {
         if (!entry.attributes) co_return pathError(Code::Corrupt, entry.name + ": the snapshot has the name, but not its inode");
-        pairs[entry.name] = {to, entry.name, entry, {}};
+        pairs[entry.name] = {dir, entry.name, entry, {}};
     }
-    entries.clear();
-    if (!empty) { CO_TRY(entries, co_await entriesOf(target_.metadata(), to)); }
-    for (Entry& entry : entries)
-        if (entry.name == options_.staging) staging_[to] = entry.inode;
-        else pairs.try_emplace(entry.name, Pair{to, entry.name, {}, {}}).first->second.there = entry;
+    for (Entry& entry : page.right)
+        if (entry.name == options_.staging) staging_[dir] = entry.inode;
+        else pairs.try_emplace(entry.name, Pair{dir, entry.name, {}, {}}).first->second.there = entry;
+    page = {};
     TaskGroup group;
     for (auto& one : pairs)
         if (one.second.there) co_await start(group, clear(one.second));
     co_await group.all();
-    for (auto& one : pairs)
-        if (one.second.wanted && outcome_) co_await start(group, place(one.second), one.second.wanted->inode.isDirectory());
-    co_await group.all();
+    CO_TRY_OK(outcome_);
+    co_return pairs;
+}
+
+// Step 1 ends before step 2 begins, so a directory of several pages is listed twice.
+Task<Result<>> TreeSync::syncNames(InodeId from, InodeId to, bool empty, TaskGroup& placing) {
+    const DirectoryPages wanted(source_.client.metadata, from, options_.sizes.names);
+    const DirectoryPages there(target_.metadata(), empty ? InodeId{} : to, options_.sizes.names);
+    for (bool places = empty;; places = true) {
+        PairedPages pages(wanted, there);
+        for (bool first = true; !pages.ended(); first = false) {
+            CO_TRY(PairedPages::Page page, co_await pages.next());
+            CO_TRY(const auto pairs, co_await clearPage(to, std::move(page)));
+            places = places || (first && pages.ended());
+            for (const auto& one : pairs)
+                if (places && one.second.wanted && outcome_)
+                    co_await start(placing, place(one.second), one.second.wanted->inode.isDirectory());
+        }
+        if (places) co_return Ok{};
+    }
+}
+
+Task<Result<>> TreeSync::syncDirectory(Entry from, InodeId to, bool empty) {
+    TaskGroup placing;
+    const Result<> listed = co_await syncNames(from.inode, to, empty, placing);
+    co_await placing.all();
+    CO_TRY_OK(listed);
     CO_TRY_OK(outcome_);
     co_return co_await updateInode(source_.real(from.inode));
 }
@@ -225,10 +264,9 @@ std::optional<Ranges> TreeSync::rangesToCopy(const Image& image, const Entry& fr
     const auto editedSince = [](const Changes* changes, InodeId inode, shard::ContentVersion since, shard::ContentVersion now) {
         std::optional<Ranges> edited;
         if (since == now) return edited.emplace(), edited;
-        if (!changes || !changes->inodes.contains(inode)) return edited;
-        const shard::InodeChange& change = changes->inodes.at(inode);
-        const bool fits = change.before && change.after && versionIn(*change.before) == since && versionIn(*change.after) == now;
-        return fits ? changes->editedIn(change) : edited;
+        const auto change = changes ? changes->of(inode) : std::nullopt;
+        if (!change || !change->before || !change->after) return edited;
+        return versionIn(*change->before) == since && versionIn(*change->after) == now ? changes->editedIn(*change) : edited;
     };
     if (image.source == versionOf(from)) return std::nullopt;
     auto all = editedSince(changes_, source_.real(from.inode), image.source, versionOf(from));
@@ -238,6 +276,16 @@ std::optional<Ranges> TreeSync::rangesToCopy(const Image& image, const Entry& fr
     all->add(to.attributes->size, from.attributes->size);
     all->remove(from.attributes->size, kMaxFileSize);
     return all;
+}
+
+Task<Result<Attributes>> TreeSync::copyBytes(InodeId dir, Image image, Entry from, Entry to) {
+    const std::optional<Ranges> ranges = rangesToCopy(image, from, to);
+    const Attributes wanted = *from.attributes;
+    CopyProgress progress(images_, source_.real(from.inode), versionOf(from));
+    if (isLarge(ranges ? ranges->bytes() : wanted.stored))
+        co_return co_await copies_.copyLarge(dir, wanted, *to.attributes, ranges, progress);
+    if (ranges) co_return co_await copies_.copyRanges(dir, wanted, to.inode, *ranges);
+    co_return co_await copies_.replaceBytes(dir, wanted, to.inode);
 }
 
 Task<Result<>> TreeSync::update(InodeId dir, Entry from, Entry to) {
@@ -251,10 +299,10 @@ Task<Result<>> TreeSync::update(InodeId dir, Entry from, Entry to) {
         mended_ += same ? 0 : 1;
     }
     if (!same) {
-        const std::optional<Ranges> edited = rangesToCopy(image, from, to);
-        if (edited) { CO_TRY(to.attributes, co_await copies_.copyRanges(dir, *from.attributes, to.inode, *edited)); }
-        if (!edited) { CO_TRY(to.attributes, co_await copies_.replaceBytes(dir, *from.attributes, to.inode)); }
+        CO_TRY(to.attributes, co_await copyBytes(dir, image, from, to));
+        const bool marked = images_.partialCopyOf(source).has_value();
         images_.put(source, {to.inode, versionOf(from), versionIn(*to.attributes), image.round});
+        if (marked) { CO_TRY_OK(images_.flush()); } // The modification time is about to replace the mark.
     }
     co_return co_await copies_.copyTraits(from, to);
 }
@@ -270,26 +318,34 @@ Task<Result<>> TreeSync::updateInode(InodeId source) {
 }
 
 Task<Result<>> TreeSync::applyChanges() {
-    for (const auto& one : changes_->inodes) // If it was undeleted, it may have an image from long ago.
-        if (!one.second.before && images_.find(one.first).value_or(Image{}).round != options_.round) images_.forget(one.first);
-    std::list<Pair> pairs;
+    const auto stays = [](const std::optional<shard::InodeChange>& change) { return change && change->before && change->after; };
+    // An inode that was undeleted may have an image from long ago.
+    for (auto inodes = changes_->inodes(); const auto one = inodes.next();)
+        if (!one->before && images_.find(one->inode).value_or(Image{}).round != options_.round) images_.forget(one->inode);
+    CO_TRY_OK(changes_->intact());
     TaskGroup group;
-    for (const auto& one : changes_->entries) {
-        const std::optional<Image> dir = images_.find(one.second.dir);
+    for (auto entries = changes_->entries(); const auto one = entries.next();) {
+        const std::optional<Image> dir = images_.find(one->dir);
         if (!dir || dir->round == options_.round) continue; // A new directory is synced as a whole.
-        pairs.push_back({dir->target, one.second.name, {}, {}});
-        co_await start(group, lookAndClear(pairs.back(), one.second.after));
+        const Pair pair{dir->target, one->name, {}, {}};
+        co_await start(group, lookAndClear(pair, one->after));
     }
     co_await group.all();
-    for (const Pair& pair : pairs)
-        if (pair.wanted && outcome_) co_await start(group, place(pair), pair.wanted->inode.isDirectory());
+    CO_TRY_OK(toPlace_.intact());
+    for (auto pairs = toPlace_.scan(); const auto pair = pairs.next();) {
+        if (outcome_) co_await start(group, place(*pair), pair->wanted->inode.isDirectory());
+    }
     co_await group.all();
-    std::set<InodeId> touched;
-    for (const auto& one : changes_->entries) touched.insert(one.second.dir);
-    for (const auto& one : changes_->inodes)
-        if (one.second.before && one.second.after) touched.insert(one.first);
-    for (const InodeId inode : touched) co_await start(group, updateInode(inode));
+    InodeId previous;
+    for (auto entries = changes_->entries(); const auto one = entries.next();) {
+        if (std::exchange(previous, one->dir) != one->dir && !stays(changes_->of(one->dir)))
+            co_await start(group, updateInode(one->dir));
+    }
+    for (auto inodes = changes_->inodes(); const auto one = inodes.next();) {
+        if (stays(one)) co_await start(group, updateInode(one->inode));
+    }
     co_await group.all();
+    CO_TRY_OK(changes_->intact());
     co_return outcome_;
 }
 
@@ -297,8 +353,8 @@ Task<Result<>> TreeSync::run(const Changes* changes) {
     changes_ = changes;
     images_.put(source_.top(), {volume_.top(), {}, {}, {}});
     if (options_.begun)
-        for (const auto& one : options_.begun->entries)
-            if (one.second.name == options_.staging) staging_[one.second.dir] = one.second.after;
+        for (auto entries = options_.begun->entries(); const auto one = entries.next();)
+            if (one->name == options_.staging) staging_[one->dir] = one->after;
     if (changes) {
         CO_TRY_OK(co_await applyChanges());
     } else {
@@ -309,8 +365,8 @@ Task<Result<>> TreeSync::run(const Changes* changes) {
     CO_TRY_OK(co_await removeStaging());
     CO_TRY_OK(co_await updateInode(source_.top()));
     if (changes)
-        for (const auto& one : changes->inodes)
-            if (!one.second.after) images_.forget(one.first);
+        for (auto inodes = changes->inodes(); const auto one = inodes.next();)
+            if (!one->after) images_.forget(one->inode);
     co_return images_.flush();
 }
 
@@ -340,10 +396,12 @@ Task<Result<>> TreeSync::checkInode(Attributes copied, InodeId alias) {
 
 Task<Result<>> TreeSync::check(const SnapshotTree& copy, const Changes& made) {
     TaskGroup group;
-    for (const auto& one : made.entries) co_await start(group, checkEntry(one.second));
-    for (const auto& one : made.inodes)
-        if (one.second.after) co_await start(group, checkInode(*one.second.after, copy.alias(one.first)));
+    for (auto entries = made.entries(); const auto one = entries.next();) { co_await start(group, checkEntry(*one)); }
+    for (auto inodes = made.inodes(); const auto one = inodes.next();) {
+        if (one->after) co_await start(group, checkInode(*one->after, copy.alias(one->inode)));
+    }
     co_await group.all();
+    CO_TRY_OK(made.intact());
     co_return outcome_;
 }
 

@@ -9,7 +9,7 @@
 //   4. The staging directories are removed, and directories get their attributes.
 //
 // Without changes it does the same for every directory, from the top. Each step compares before it acts, so an interrupted sync
-// can run again with the same snapshot.
+// can run again with the same snapshot. Its memory grows neither with the changes nor with the directories.
 #pragma once
 
 #include "client/tree/snapshots/changes.h"
@@ -24,11 +24,14 @@ struct SyncOptions {
     const Changes* begun = nullptr; // in the target, since it had the earlier state; a repeated sync needs them
     bool verify = false;            // Without changes: it compares the bytes of files that seem equal.
     u64 bytes_per_s = 0;
+    SyncSizes sizes;
 };
 
 class TreeSync {
 public:
-    TreeSync(const SnapshotTree& source, Client& target, VolumeRef volume, Images& images, SyncOptions options, Tally& tally);
+    static constexpr u8 kSlot = 100; // that it uses in `scratch`
+    TreeSync(const SnapshotTree& source, Client& target, VolumeRef volume, Images& images, store::Kv& scratch,
+             SyncOptions options, Tally& tally);
 
     // `changes` may be null, and outlives the task.
     Task<Result<>> run(const Changes* changes);
@@ -44,18 +47,22 @@ private:
         InodeId dir;
         std::string name;
         std::optional<Entry> wanted, there;
+        FIELDS(dir, name, wanted, there)
     };
 
     Task<> start(TaskGroup& group, Task<Result<>> work, bool directory = false);
     Task<> finish(Task<Result<>> work, Semaphore* permits);
     Task<Result<>> applyChanges();
     Task<Result<>> syncDirectory(Entry from, InodeId to, bool empty);
-    Task<Result<>> lookAndClear(Pair& pair, InodeId wanted);
+    Task<Result<>> syncNames(InodeId from, InodeId to, bool empty, TaskGroup& placing);
+    Task<Result<std::map<std::string, Pair>>> clearPage(InodeId dir, PairedPages::Page page);
+    Task<Result<>> lookAndClear(Pair pair, InodeId wanted);
     Task<Result<>> clear(Pair& pair);
     Task<Result<>> place(Pair pair);
     Task<Result<>> placeFile(Pair pair);
     Task<Result<>> placeDirectory(Pair pair);
     Task<Result<>> update(InodeId dir, Entry from, Entry to);
+    Task<Result<Attributes>> copyBytes(InodeId dir, Image image, Entry from, Entry to);
     Task<Result<>> updateInode(InodeId source);
     Task<Result<>> moveDirectory(InodeId moved, InodeId dir, std::string name);
     Task<Result<InodeId>> stagingFor(InodeId dir);
@@ -64,6 +71,7 @@ private:
     Task<Result<>> checkInode(Attributes copied, InodeId alias);
     std::optional<Ranges> rangesToCopy(const Image& image, const Entry& from, const Entry& to) const;
     Task<Result<std::optional<Entry>>> inTarget(InodeId inode);
+    bool isLarge(u64 bytes) const { return bytes > options_.sizes.large_file; }
     bool fits(const Entry& wanted, const Entry& there);
     shard::ContentVersion versionOf(const Entry& wanted) const;
 
@@ -73,6 +81,7 @@ private:
     Images& images_;
     const SyncOptions options_;
     FileCopies copies_;
+    ScratchRows<Pair> toPlace_; // between steps 1 and 2
     const Changes* changes_ = nullptr;
     Result<> outcome_ = Ok{};
     Semaphore files_{256}, directories_{32}, makingStaging_{1};

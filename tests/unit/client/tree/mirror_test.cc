@@ -47,6 +47,7 @@ protected:
     Result<client::MirrorRound> round(client::MirrorOptions options = {}, u64 requests = ~u64{0}) {
         MortalClient process(w, ClientId{++processes}, requests);
         client::Mirror mirror(process.client, w.volume, process.client, copy, state);
+        options.sizes = sizes;
         tally = {};
         const u64 begun = w.clock.now().value;
         auto done = w.run(mirror.round(options, tally));
@@ -72,6 +73,7 @@ protected:
     SnapshotWorld w;
     const client::VolumeRef copy{newVolume(w, "/copy"), "/copy"};
     store::KvMemory state;
+    client::SyncSizes sizes;
     client::Tally tally;
     Result<client::MirrorRound> last = Code::NotFound;
     u64 processes = 100, took_ns = 0;
@@ -79,6 +81,11 @@ protected:
 
 class RandomMirrors : public Mirrors, public testing::WithParamInterface<u64> {
 protected:
+    // Half of the seeds take most directories and files for large ones.
+    RandomMirrors() {
+        if (GetParam() % 2 == 0) sizes = {.names = 2, .edit = 8 * kPage, .large_file = 2 * kPage};
+    }
+
     Diary diary{w.client, "/v", GetParam()};
     Random random{GetParam()};
 };
@@ -193,8 +200,9 @@ TEST_F(Mirrors, ALinkCountThatArrivesLateIsNoChangeOfTheTarget) {
     w.cluster.damage(groupOf(copy.id.shard()),
                      [&](store::Transaction& rows) { shard::Entries::erase(rows, {copy.id, hashOfName("g"), "g"}); });
     const auto twin = w.run(client::findSnapshot(w.client, copy, last->snapshot.name));
-    EXPECT_FALSE(
-        w.run(client::changesBetween(w.client, copy, twin.value(), client::kPresentState)).value().inodes.contains(file));
+    client::Changes changes(state);
+    ASSERT_TRUE(w.run(changes.find(w.client, copy, twin.value(), client::kPresentState)));
+    EXPECT_FALSE(changes.of(file));
 }
 
 TEST_F(Mirrors, AnUnreadableFileStopsItOnlyUntilThatFileIsRemoved) {
@@ -260,6 +268,154 @@ TEST_F(Mirrors, APromotionDuringAnOverwriteChoosesTheLastCompleteCopy) {
         ASSERT_FALSE(round({.overwrite = true}, requests));
     ASSERT_TRUE(w.run(client::promoteMirror(w.client, copy, tally)));
     EXPECT_EQ(w.get("/copy/f").value(), "good");
+}
+
+TEST_F(Mirrors, ALargeDirectoryIsCopiedAndComparedPageByPage) {
+    sizes.names = 8;
+    for (int n = 0; n < 100; n++) ASSERT_TRUE(w.put("/v/" + std::to_string(n), "x"));
+    const client::DirectoryPages source(w.client.metadata, w.volume.id, sizes.names), nothing(w.client.metadata, {});
+    for (client::PairedPages pages(source, nothing); !pages.ended();) EXPECT_LE(w.run(pages.next()).value().left.size(), 8u);
+    expectEqualAfterARound();
+    for (int n = 0; n < 100; n += 2) ASSERT_TRUE(w.run(w.fs.unlink("/v/" + std::to_string(n))));
+    for (int n = 100; n < 130; n++) ASSERT_TRUE(w.put("/v/" + std::to_string(n), "x"));
+    ASSERT_TRUE(state.replace("", "\xff", {}));
+    expectEqualAfterARound();
+    EXPECT_EQ(tally.bytes, 30u);
+}
+
+TEST_F(Mirrors, ARoundKeepsItsChangesInItsStateAndErasesThemAfterwards) {
+    expectEqualAfterARound();
+    for (int n = 0; n < 300; n++) ASSERT_TRUE(w.put("/v/" + std::to_string(n), "x"));
+    const auto isChange = [](const auto& row) { return row.first.starts_with('x'); };
+    bool read_there = false;
+    state.cold = [&](std::string_view key) { return read_there = read_there || key.starts_with('x'), false; };
+    state.beginCachedOnly();
+    expectEqualAfterARound();
+    EXPECT_TRUE(read_there);
+    EXPECT_EQ(std::ranges::count_if(state.rows(), isChange), 0);
+}
+
+TEST_F(Mirrors, AFullStateFolderDoesNotCostTheRoundItsSnapshot) {
+    expectEqualAfterARound();
+    ASSERT_TRUE(w.put("/v/f", "x"));
+    const auto unfinished = [&] { return client::Mirror(w.client, w.volume, w.client, copy, state).unfinished(); };
+    state.cold = [&](std::string_view key) { return state.fill(key.starts_with('s') || state.full()), false; }; // at an image
+    state.beginCachedOnly();
+    ASSERT_EQ(round().code(), Code::Io);
+    state.cold = nullptr;
+    state.fill(false);
+    const SnapshotId begun = unfinished();
+    expectEqualAfterARound();
+    EXPECT_EQ(last->snapshot.id, begun);
+}
+
+class LargeFiles : public Mirrors {
+protected:
+    static constexpr u64 kStep = 512u << 10, kSize = 16 * kStep;
+    LargeFiles() { sizes = {.edit = kStep, .large_file = kStep}; }
+
+    // Interrupts rounds ever later, until the copy has had about half of its edits.
+    void copyHalf() {
+        const auto copied = [&] {
+            const auto half = w.get("/copy/f");
+            return half && half->size() >= kSize / 2 && half->substr(0, kSize / 2) == w.get("/v/f")->substr(0, kSize / 2);
+        };
+        for (u64 requests = 5; !copied(); requests += 3) ASSERT_FALSE(round({}, requests));
+    }
+    void expectOnlyTheRestToBeCopied() {
+        ASSERT_NO_FATAL_FAILURE(copyHalf());
+        expectEqualAfterARound();
+        EXPECT_LE(tally.bytes, kSize / 2 + kStep);
+    }
+    static std::string otherBytes() {
+        std::string bytes = World::bytes(kSize);
+        std::ranges::reverse(bytes);
+        return bytes;
+    }
+};
+
+TEST_F(LargeFiles, AnInterruptedCopyGoesOnWhereItWas) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(kSize)));
+    expectOnlyTheRestToBeCopied();
+}
+
+TEST_F(LargeFiles, SoDoesALargeEdit) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(kSize)));
+    expectEqualAfterARound();
+    overwrite("/v/f", 0, otherBytes());
+    expectOnlyTheRestToBeCopied();
+}
+
+TEST_F(LargeFiles, SoDoesAFileThatWasReplacedInPlace) {
+    const Attributes file = w.put("/v/f", World::bytes(kSize)).value();
+    const Attributes other = w.put("/other", otherBytes()).value();
+    expectEqualAfterARound();
+    client::FileCopies copies(w.client, w.client, 0, kStep, tally);
+    ASSERT_TRUE(w.run(copies.replaceBytes(w.volume.id, other, file.inode)));
+    expectOnlyTheRestToBeCopied();
+}
+
+TEST_F(LargeFiles, ACrashCostsOnlyWhatWasCopiedSinceTheStateWasFlushed) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(kSize)));
+    ASSERT_NO_FATAL_FAILURE(copyHalf());
+    ASSERT_TRUE(state.flush());
+    const Generation flushed = w.run(w.fs.stat("/copy/f")).value().generation;
+    for (u64 requests = 5; w.run(w.fs.stat("/copy/f")).value().generation == flushed; requests++) {
+        ASSERT_FALSE(round({}, requests));
+        state.crash();
+    }
+    expectEqualAfterARound();
+    EXPECT_LE(tally.bytes, kSize / 2 + kStep);
+}
+
+TEST_F(LargeFiles, ACopyThatSomebodyElseHasEditedBeginsAgainEvenIfItKeptItsTime) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(kSize)));
+    ASSERT_NO_FATAL_FAILURE(copyHalf());
+    overwrite("/copy/f", 5, "wrong", w.run(w.fs.stat("/copy/f")).value().mtime);
+    expectEqualAfterARound();
+    EXPECT_EQ(tally.bytes, kSize);
+}
+
+TEST(CopyProgress, ACopyThatHasGoneBackToAnEarlierStepBeginsAgain) {
+    World w;
+    store::KvMemory state;
+    client::Images images(state, w.clock, false);
+    const shard::ContentVersion wanted{ContentId{7}, Generation{1}};
+    client::CopyProgress first(images, kRoot, wanted);
+    std::vector<Attributes> steps(1);
+    ASSERT_TRUE(first.begin(steps.back()));
+    for (const u64 offset : {kPage, 2 * kPage}) {
+        client::Edit edit;
+        first.prepare(edit);
+        Attributes next = steps.back();
+        next.generation.value++;
+        next.mtime = edit.mtime.value_or(Wall{});
+        first.reached(offset, steps.emplace_back(next));
+    }
+    EXPECT_TRUE(client::CopyProgress(images, kRoot, wanted).resume(steps[2]));
+    EXPECT_FALSE(client::CopyProgress(images, kRoot, wanted).resume(steps[1]));
+}
+
+TEST_F(LargeFiles, TheCopyGetsTheFullSpansOfItsPolicy) {
+    sizes.edit.reset();
+    constexpr u32 kSpan = 12u << 20;
+    Policy policy;
+    policy.span = kSpan;
+    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(copy.id, policy)));
+    ASSERT_TRUE(w.put("/v/f", std::string(3 * kSpan + kStep, 'x')));
+    ASSERT_TRUE(round({.overwrite = true}));
+    const auto spans = w.run(w.client.metadata.open(w.run(w.fs.stat("/copy/f")).value().inode)).value().spans;
+    ASSERT_EQ(spans.size(), 4u);
+    EXPECT_EQ(spans.back().offset, 3 * kSpan);
+}
+
+TEST_F(LargeFiles, ACopyOfAnEarlierVersionBeginsAgain) {
+    ASSERT_TRUE(w.put("/v/f", World::bytes(kSize)));
+    ASSERT_NO_FATAL_FAILURE(copyHalf());
+    overwrite("/v/f", 5, "newer");
+    ASSERT_EQ(w.remove(w.run(client::listSnapshots(w.client, w.volume)).value().snapshots.back().name), Code::Ok);
+    expectEqualAfterARound();
+    EXPECT_EQ(tally.bytes, kSize);
 }
 
 TEST_F(Mirrors, ItKeepsToItsBandwidth) {

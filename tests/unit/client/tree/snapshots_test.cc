@@ -3,6 +3,7 @@
 #include "client/tree/remove.h"
 #include "client/tree/snapshots/changes.h"
 #include "client/tree/snapshots/restore.h"
+#include "core/store/kv_memory.h"
 #include "tests/unit/support/snapshot_world.h"
 
 namespace skua::test {
@@ -267,14 +268,16 @@ TEST_F(Snapshots, ADiffNamesWhatWasAddedRemovedRenamedAndModified) {
     ASSERT_TRUE(w.run(w.fs.rename("/v/moved", "/v/d/there")));
     overwrite("/v/edited", 2 * kPage + 1, "x");
     const client::SnapshotInfo to = w.take("to").value();
-    const client::Changes changes = w.run(client::changesBetween(w.client, w.volume, from, to)).value();
+    store::KvMemory memory;
+    client::Changes changes(memory);
+    ASSERT_TRUE(w.run(changes.find(w.client, w.volume, from, to)));
     const client::SnapshotTree before(w.client, w.volume, from), after(w.client, w.volume, to);
     std::string told;
     const auto paths = w.run(client::pathsOfChanges(before, after, changes)).value();
     for (const client::ChangedPath& one : paths)
         told += fmt::format("{}{}{} ", "+->M"[static_cast<int>(one.kind)], one.old_path, one.path);
     EXPECT_EQ(told, "+/d >/moved/d/there M/edited -/removed ");
-    EXPECT_EQ(changes.editedIn(changes.inodes.at(w.run(w.fs.stat("/v/edited")).value().inode)).value().bytes(), kPage);
+    EXPECT_EQ(changes.editedIn(changes.of(w.run(w.fs.stat("/v/edited")).value().inode).value()).value().bytes(), kPage);
 }
 
 } // namespace
