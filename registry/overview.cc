@@ -143,7 +143,8 @@ private:
     std::string troubleOf(const DiskRow& disk) const {
         const std::string name = fmt::format("Disk {} of {}", disk.id.value, nameOf(disk.server));
         if (!diskUp(disk.id)) return name + " does not answer. The log of its server says why; check that the disk is mounted.";
-        if (disk.state == DiskState::kDraining) return name + " is draining. Leave it in place until it is drained.";
+        if (disk.state == DiskState::kDraining)
+            return name + " is draining. Leave it in place until `skua status` calls it drained.";
         return fmt::format("{} is {}. `skua admin set-up --disk {}` lets it take blocks again.", name, nameOfState(disk.state),
                            disk.id.value);
     }

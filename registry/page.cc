@@ -200,8 +200,9 @@ function show(now) {
                sum && text("small", flow(sum)), sum && chart("Throughput", ["read of " + m.name, "read"], ["write of " + m.name, "write"]));
   });
   fill("disks", now.disks, d => !d.up || d.state !== "up", d => {
-    const state = d.drained ? "drained" : d.up ? d.state : d.state === "up" ? "does not answer" : d.state + ", does not answer";
+    const state = d.drained ? "emptied" : d.up ? d.state : d.state === "up" ? "does not answer" : d.state + ", does not answer";
     return box("card", row(`${d.server}, disk ${d.id}`, state, !d.up || d.state === "dead" ? "bad" : d.state === "up" ? "good" : "warn"),
+               d.drained && text("small", `A file may still be being written to it. Take it out once "skua admin remove ${d.id}" has succeeded.`),
                text("small dim", d.folder || ""), d.used !== undefined && bar(d.used / Math.max(1, d.capacity)),
                text("small dim", `${bytes(d.used || 0)} of ${bytes(d.capacity)}${d.errors ? `, ${d.errors} errors` : ""}`),
                d.up && text("small", flow(d)), chart("Throughput", ["read " + d.id, "read"], ["write " + d.id, "write"]));

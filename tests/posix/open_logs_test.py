@@ -40,7 +40,7 @@ def a_directory_can_commit_all_changes_after_a_time():
     with Cluster(disks=6, shards=1) as c:
         c.wait_for_level()
         c.skua("mkdir", "-p", "/timed/below")
-        assert b"commit=1s" in c.skua("policy", "set", "/timed", "commit=1s").stdout
+        assert b"commit=1s; holds from now on" in c.skua("policy", "set", "/timed", "commit=1s").stdout
         assert b"close, appends, or a time" in c.skua("policy", "set", "/timed", "commit=soon", check=False).stderr
         with open(f"{c.mount()}/timed/below/f", "wb", buffering=0) as f:
             f.write(b"first")

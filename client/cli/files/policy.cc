@@ -248,8 +248,11 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
         print(nlohmann::json{{"directories", changed}});
         co_return Ok{};
     }
-    print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what,
-                      enforced && settings.size() == 1 ? "" : "for new files ", changed, changed == 1 ? "y" : "ies"));
+    const bool about_layout = std::ranges::any_of(settings, [](const std::string& one) {
+        return !one.starts_with("commit=") && !one.starts_with("retention=") && !one.starts_with("quota");
+    });
+    const char* const when = about_layout ? "for new files " : enforced && settings.size() == 1 ? "" : "from now on ";
+    print(fmt::format("{}:{}; holds {}in {} director{}\n", shownName(path), what, when, changed, changed == 1 ? "y" : "ies"));
     if (names_quota && limited && !enforced) print(kQuotaTooEarly);
     if (!own.disk_class.empty() && own.disk_class != policy.own.disk_class)
         print(narrowClasses(client, geometry::inherit(own, geometry::inherit(policy.resolved, client.cluster.defaultPolicy()))));
