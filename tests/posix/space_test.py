@@ -152,7 +152,8 @@ def the_disks_take_what_df_says_and_give_it_back():
         m = c.mount()
         promised = free(m)
         large = fill(f"{m}/all", 30 * MIB)
-        wait_for(lambda: large + free(m) > 0.98 * promised, 30, "the space of the file that did not fit")
+        # df leaves out the rest of a disk that has no room for a whole block. Together, those rests hold up to one span.
+        wait_for(lambda: large + free(m) > 0.99 * promised - 16 * MIB, 30, "the space of the file that did not fit")
         stored = fill(f"{m}/all", 3 * MIB, 200_000, 20_000, 1000)
         assert abs(stored - promised) < 0.05 * promised, (stored, promised)
         wait_for(lambda: free(m) < 0.05 * promised and not c.status()["healthy"], 15, "full disks in df and status")
