@@ -153,13 +153,37 @@ Task<Result<Attributes>> FileCopies::replaceBytes(InodeId dir, Attributes from, 
     co_return done;
 }
 
-Task<Result<Attributes>> FileCopies::commit(Edit edit, u64 reached, CopyProgress* progress) {
-    if (progress) progress->prepare(edit);
-    const auto done = co_await editFile(target_.client(), std::move(edit));
-    if (progress && done) progress->reached(reached, *done);
-    if (done.code() != Code::OutcomeUnknown) co_return done;
-    co_return Error(done.code(), "the target did not answer a write, or somebody else has changed the copy; try again");
-}
+// Commits one edit at a time in the background, so that the link to the source stays busy meanwhile.
+class FileCopies::Commits {
+public:
+    Commits(Client& target, CopyProgress* progress) : target_(target), progress_(progress) {}
+
+    // All bytes before `reached` are right after this edit.
+    Task<Result<>> add(Edit edit, u64 reached) {
+        co_await running_.all();
+        CO_TRY_OK(last_);
+        running_.spawn(commit(std::move(edit), reached));
+        co_return Ok{};
+    }
+    Task<Result<Attributes>> finish() {
+        co_await running_.all();
+        if (last_.code() != Code::OutcomeUnknown) co_return last_;
+        co_return Error(last_.code(), "the target did not answer a write, or somebody else has changed the copy; try again");
+    }
+
+private:
+    Task<> commit(Edit edit, u64 reached) {
+        if (progress_) progress_->prepare(edit);
+        last_ = co_await editFile(target_, std::move(edit));
+        if (progress_ && last_) progress_->reached(reached, *last_);
+        co_return Ok{};
+    }
+
+    Client& target_;
+    CopyProgress* const progress_; // may be null
+    Result<Attributes> last_ = Attributes();
+    TaskGroup running_;
+};
 
 Task<Result<Attributes>> FileCopies::copyRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges) {
     const Turn turn = co_await turnFor(ranges.bytes());
@@ -181,6 +205,15 @@ Task<Result<Attributes>> FileCopies::copyLarge(InodeId dir, Attributes from, Att
 }
 
 Task<Result<Attributes>> FileCopies::editRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges, CopyProgress* progress) {
+    Commits commits(target_.client(), progress);
+    const Result<> read = co_await readRanges(dir, from, to, std::move(ranges), commits);
+    CO_TRY(const Attributes made, co_await commits.finish());
+    CO_TRY_OK(read);
+    tally_.files++;
+    co_return made;
+}
+
+Task<Result<>> FileCopies::readRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges, Commits& commits) {
     Edit empty;
     empty.inode = to;
     empty.size = from.size;
@@ -206,14 +239,13 @@ Task<Result<Attributes>> FileCopies::editRanges(InodeId dir, Attributes from, In
                 co_await limit_.take(length);
             }
             if (gathered < most && ++runs < kRunsAtOnce) continue;
-            CO_TRY_OK(co_await commit(edit, at, progress));
+            CO_TRY_OK(co_await commits.add(edit, at));
             edit = empty;
             gathered = runs = 0;
         }
     }
-    tally_.files++;
     edit.mtime = from.mtime; // Only now, so that a comparison does not take a half-copied file for equal.
-    co_return co_await commit(edit, from.size, progress);
+    co_return co_await commits.add(edit, from.size);
 }
 
 Task<Result<>> FileCopies::copyTraits(shard::DirEntry from, shard::DirEntry to) {

@@ -52,13 +52,14 @@ public:
 
 private:
     class Turn;
+    class Commits;
     class LimitedSource;
     Task<Turn> turnFor(u64 size);
     Task<Result<Attributes>> put(InodeId dir, shard::DirEntry from, Source& bytes);
     Task<Result<Attributes>> createFile(InodeId dir, shard::DirEntry from);
     Task<Result<Attributes>> replace(InodeId dir, InodeId to, Source& bytes, std::optional<Wall> mtime);
     Task<Result<Attributes>> editRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges, CopyProgress* progress);
-    Task<Result<Attributes>> commit(Edit edit, u64 reached, CopyProgress* progress);
+    Task<Result<>> readRanges(InodeId dir, Attributes from, InodeId to, Ranges ranges, Commits& commits);
 
     FileSystem source_, target_;
     RateLimit limit_;
