@@ -201,21 +201,17 @@ def too_many_lost_disks_are_named_and_waited_for_briefly():
         m = c.mount("-o", "soft,timeout=10")  # a hard one waits until they are back: hard_mount_test.py
         for i in range(3):
             c.skua("put", f"/f{i}", input=BYTES)
-        for i in (1, 3, 4, 6):
+        lost = (1, 3, 4, 6, 7)  # The three others are too few for any file, wherever its blocks lie.
+        for i in lost:
             c.kill(f"blocks-{i}")
-        failed = []
         for i in range(3):
             started = time.monotonic()
             done = c.skua("cat", f"/f{i}", check=False)
             took = time.monotonic() - started
             assert took < limit(8), f"{took:.1f} s"
-            if done.returncode == 0:
-                assert done.stdout == BYTES
-            else:
-                failed.append(i)
-                assert b"respond; missing: disk " in done.stderr and b"(blocks-" in done.stderr, done.stderr
-        assert failed, "four of eight disks are gone and everything can be read"
-        for i in failed[:2]:
+            assert done.returncode == 1 and BYTES.startswith(done.stdout), done.stderr
+            assert b"respond; missing: disk " in done.stderr and b"(blocks-" in done.stderr, done.stderr
+        for i in range(2):
             started = time.monotonic()
             try:
                 open(f"{m}/f{i}", "rb").read()
@@ -231,14 +227,14 @@ def too_many_lost_disks_are_named_and_waited_for_briefly():
         wrong, slowest = store(f"{m}/new2")
         assert wrong == errno.EIO, errno.errorcode.get(wrong, wrong)
         # They are back: so is everything.
-        for i in (1, 3, 4, 6):
+        for i in lost:
             c.start(f"blocks-{i}")
         for i in range(3):
             wait_for(lambda: c.skua("cat", f"/f{i}", check=False).stdout == BYTES, 30, "the bytes")
 
         def readable():
             try:
-                return open(f"{m}/f{failed[0]}", "rb").read() == BYTES
+                return open(f"{m}/f0", "rb").read() == BYTES
             except OSError:
                 return False
 
