@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "cdc/state.h"
+#include "core/base/backoff.h"
 #include "core/base/probe.h"
 
 namespace skua::cdc {
@@ -87,7 +88,7 @@ void took(Txn& t, const Error& error, const std::string& reply, raft::Time now) 
         // Undoing is idempotent and cannot fail for a good reason: ask until it is done.
         if (why.code != Code::Ok) {
             t.retries++;
-            t.not_before = Age{now.age.value + std::min(kRetryNs << std::min(t.retries, 7u), kRetryMostNs)};
+            t.not_before = Age{now.age.value + Backoff(kRetryNs, kRetryMostNs).after(t.retries)};
             return;
         }
         t.retries = 0;
@@ -111,7 +112,7 @@ void took(Txn& t, const Error& error, const std::string& reply, raft::Time now) 
     }
     if (t.fixed) {
         t.retries++;
-        t.not_before = Age{now.age.value + std::min(kRetryNs << std::min(t.retries, 7u), kRetryMostNs)};
+        t.not_before = Age{now.age.value + Backoff(kRetryNs, kRetryMostNs).after(t.retries)};
         return;
     }
     PROBE("a transaction turns back");

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include "client/admin/lookup.h"
 #include "client/tree/volumes.h"
+#include "core/base/backoff.h"
 
 namespace skua::admin {
 
@@ -25,11 +26,11 @@ Task<Result<net::AskAboutKeys::Reply>> askOnce(net::Transport& servers, net::Add
 Task<> askServerAboutKeys(Client& client, net::Transport& servers, registry::ServerRow row, net::AskAboutKeys ask,
                           ServerKeys& into) {
     const u64 until = client.clock.now().value + kConfirmWithin;
-    for (u64 pause = kAskAgain;; pause = std::min(2 * pause, 200 * kMillisecond)) {
+    for (Backoff pauses(kAskAgain, 200 * kMillisecond);;) {
         into.told = co_await askOnce(servers, row.address, ask);
         const bool runs = into.told.code() == Code::Busy || hintIfUp(client.cluster.serverHints(), row.id);
         if (into.told || !runs || client.clock.now().value >= until) co_return Ok{};
-        co_await sleepFor(client.clock, pause);
+        co_await sleepFor(client.clock, pauses.next());
     }
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 #include "client/data/verified_row.h"
+#include "core/base/backoff.h"
 #include "core/data/geometry.h"
 
 namespace skua::client {
@@ -288,7 +289,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
     const bool hard = client_.services.hard();
     Monotonic until{client_.clock.now().value + client_.options.patience.silent_ns};
     DiskWait wait(client_.services);
-    u64 pause = kRetryMin;
+    Backoff pauses(kRetryMin, kRetryMax);
     Error cause; // of the failed tries, for the message
     bool asked_again = false, probed = false;
     for (int wrong = 0;;) {
@@ -366,8 +367,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
             if (error.code == Code::NotFound) co_return Error(Code::Corrupt, error.detail);
             co_return error;
         }
-        co_await sleepFor(client_.clock, pause);
-        pause = std::min(pause * 2, kRetryMax);
+        co_await sleepFor(client_.clock, pauses.next());
         (void)co_await client_.cluster.refresh();
         // What is not committed yet (generation 0) has no other spans than it was given.
         if (generation().value != 0) {

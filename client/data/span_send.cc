@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 #include "client/data/span_job.h"
+#include "core/base/backoff.h"
 #include "core/base/log.h"
 #include "core/data/checksum.h"
 #include "core/data/fingerprint.h"
@@ -396,12 +397,12 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
     {
         DiskWait wait(client.services);
         std::optional<Monotonic> full_since;
-        for (u64 pause = kWaitMin;; pause = std::min(pause * 2, kWaitMax)) {
+        for (Backoff pauses(kWaitMin, kWaitMax);;) {
             (void)co_await sendBlocks(job);
             if (wholeOf(*job) == all || job->abandoned) break;
             if (std::string why; wholeOf(*job) < least && worthWaiting(*job, least, why)) {
                 wait.waits(why.substr(std::min<std::size_t>(why.size(), 2))); // without "; "
-                co_await sleepFor(client.clock, pause);
+                co_await sleepFor(client.clock, pauses.next());
                 (void)co_await client.cluster.refresh();
             } else {
                 if (!full_since) full_since = client.clock.now();

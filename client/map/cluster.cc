@@ -1,6 +1,7 @@
 #include "client/map/cluster.h"
 
 #include <algorithm>
+#include "core/base/backoff.h"
 #include "core/base/log.h"
 
 namespace skua::client {
@@ -150,7 +151,8 @@ void Cluster::install(registry::MapClient::News reply) {
 }
 
 Task<> Cluster::follow() {
-    u64 pause = 100 * kMillisecond, not_kept = 0;
+    Backoff pauses(100 * kMillisecond, 2 * kSecond);
+    u64 not_kept = 0;
     while (!stopping_) {
         const registry::MapClient::Wish wish{.wait = known(), .hints = !known()};
         const registry::MapVersion before = map_.version;
@@ -165,15 +167,14 @@ Task<> Cluster::follow() {
             continue;
         }
         if (answer) {
-            pause = 100 * kMillisecond;
+            pauses.reset();
             // A registry that answers a waiting question at once must not be asked in a tight loop.
             auto breath = stop_.wait(clock_, 20 * kMillisecond);
             (void)co_await breath;
             continue;
         }
-        auto waiting = stop_.wait(clock_, pause);
+        auto waiting = stop_.wait(clock_, pauses.next());
         (void)co_await waiting;
-        pause = std::min(pause * 2, 2 * kSecond);
     }
     co_return Ok{};
 }

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <set>
+#include "core/base/backoff.h"
 #include "core/base/log.h"
 
 namespace skua::client {
@@ -36,7 +37,7 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
     const bool read = !body.empty() && static_cast<u8>(body[0]) == blocks::ReadBlock::kTag;
     u64 end = clock_.now().value + limit_ns;
     bool busy = false;
-    u64 pause = 4 * kMillisecond;
+    Backoff pauses(4 * kMillisecond, 200 * kMillisecond);
     for (;;) {
         const Service* service = cluster_.service(id);
         if (!service || service->address.text.empty())
@@ -67,9 +68,9 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
         if (code == Code::Busy) {
             if (transfer && !std::exchange(busy, true))
                 end = clock_.now().value + limit_ns; // it may have waited long for its turn
+            const u64 pause = pauses.next();
             Sleep nap(clock_, pause / 2 + random_.below(pause));
             co_await nap;
-            pause = std::min(pause * 2, 200 * kMillisecond);
             continue;
         }
         answered(id);
@@ -104,7 +105,7 @@ void Services::failed(BlockServiceId service, Monotonic since, bool refused_conn
     }
     h.failed = clock_.now();
     h.refuses = refused_connection;
-    const u64 pause = std::min(kProbeFirst << std::min(h.failures, 5u), kProbeMost);
+    const u64 pause = Backoff(kProbeFirst, kProbeMost).after(h.failures);
     h.failures++;
     h.probe_at = Monotonic{clock_.now().value + pause};
     candidatesEdition_ = ~0ull;

@@ -3,6 +3,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include <cerrno>
+#include "core/base/backoff.h"
 #include "core/net/address.h"
 #include "core/net/dial.h"
 #include "core/wire/codec.h"
@@ -50,13 +51,12 @@ Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
     connecting_ = -1;
     if (!connected) {
         last_ = connected.error();
-        backoff_ns_ = std::clamp(backoff_ns_ * 2, kBackoffMin, kBackoffMax);
-        retry_at_ = Monotonic{pool_.ring_.now().value + backoff_ns_};
+        retry_at_ = Monotonic{pool_.ring_.now().value + Backoff(kBackoffMin, kBackoffMax).after(failures_++)};
         state_ = State::kIdle;
         changed_.pulse();
         co_return Ok{};
     }
-    backoff_ns_ = 0;
+    failures_ = 0;
     state_ = State::kOpen;
     opened_ = pool_.ring_.now();
     changed_.pulse();

@@ -72,7 +72,7 @@ private:
     Event changed_;
     Error last_{Code::Unavailable, "not connected"};
     Monotonic retry_at_, used_, opened_;
-    u64 backoff_ns_ = 0, calls_ = 0;
+    u64 failures_ = 0, calls_ = 0;
     std::vector<Waiting*> slots_;
     std::vector<u16> free_;
 };

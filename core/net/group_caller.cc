@@ -1,6 +1,7 @@
 #include "core/net/group_caller.h"
 
 #include <algorithm>
+#include "core/base/backoff.h"
 
 namespace skua::net {
 
@@ -48,8 +49,7 @@ GroupCaller::GroupCaller(Clock& clock, Transport& transport, GroupDirectory& dir
     : clock_(clock), transport_(transport), directory_(directory), client_(client), random_(random), limits_(limits) {}
 
 Task<> GroupCaller::backOff(u32 attempt, u64 least_ns) {
-    u64 most = limits_.backoff_min_ns << std::min(attempt, 16u);
-    most = std::min(most, limits_.backoff_max_ns);
+    const u64 most = Backoff(limits_.backoff_min_ns, limits_.backoff_max_ns).after(attempt);
     // Jittered, so that a hiccup does not become a storm; and those who were told one time do not come back at one time.
     u64 wait = most / 2 + random_.below(most / 2 + 1);
     if (wait < least_ns) wait = least_ns + random_.below(least_ns / 2 + 1);

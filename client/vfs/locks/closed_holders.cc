@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "client/vfs/vfs.h"
+#include "core/base/backoff.h"
 
 namespace skua::vfs {
 
@@ -22,10 +23,10 @@ Task<> ClosedHolders::awaitRelease(NodePtr node, FileLock wanted, const std::fun
     }
     if (lockHolderHere(vfs_, *node, wanted) || node->oursAlone()) co_return Ok{};
     u64 question = 0;
-    for (u64 pause = kFirstAskAgain; patient(); pause = std::min(2 * pause, kLongestAskAgain)) {
+    for (Backoff pauses(kFirstAskAgain, kLongestAskAgain); patient();) {
         question = co_await vfs_.client.metadata.locks().askHolders(node->id, wanted, question);
         if (question == 0) break;
-        co_await sleepFor(vfs_.clock, pause);
+        co_await sleepFor(vfs_.clock, pauses.next());
     }
     co_return Ok{};
 }

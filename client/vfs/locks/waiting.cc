@@ -1,6 +1,7 @@
 #include "client/vfs/locks/waiting.h"
 
 #include "client/vfs/vfs.h"
+#include "core/base/backoff.h"
 
 namespace skua::vfs {
 
@@ -73,8 +74,9 @@ Task<Result<>> waitFor(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, Lock
     const std::shared_ptr<LocksOfFile> locks = node->locks;
     wanted.client = vfs.client.options.client;
     u64 since = vfs.clock.now().value;
-    for (u64 pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause * (1 + vfs.lockWaits.waiting / kOftenAsked))) {
-        auto released = locks->released.wait(vfs.clock, pause);
+    for (u64 attempt = 0;; attempt++) {
+        const Backoff pauses(kFirstPause, kLongestPause * (1 + vfs.lockWaits.waiting / kOftenAsked));
+        auto released = locks->released.wait(vfs.clock, pauses.after(attempt));
         (void)co_await released;
         if (call.interrupted() || call.gone()) co_return Error(Code::Busy);
         if (wanted.kind == LockKind::kRange && circular(vfs, *node, wanted, since)) co_return Error(Code::Locked);
