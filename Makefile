@@ -99,15 +99,14 @@ endif
 # --- what is built from what --------------------------------------------------------------------------
 # A program is its main file and the libraries of the folders it may know (tests/lint.py checks).
 sources = $(sort $(filter-out %/main.cc,$(shell find $(1) -name '*.cc')))
-$(foreach l,raft shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
+$(foreach l,raft registry shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
 # What every program needs to talk to the registry.
-LIB_map    := registry/map_client.cc registry/messages.cc
-LIB_registry := $(filter-out $(LIB_map),$(call sources,registry))
+LIB_map    := $(call sources,core/cluster)
 # It brings RocksDB, which the mount, the gateway and libskua do without.
 LIB_store  := $(call sources,core/store)
-LIB_core   := $(filter-out $(LIB_store),$(call sources,core))
+LIB_core   := $(filter-out $(LIB_store) $(LIB_map),$(call sources,core))
 # The parts of `skua` that handle every row of a cluster, a listing or a mirror, or that measure. They are optimised.
-LIB_bulk   := $(addprefix client/admin/,backup_file.cc fsck_join.cc sorted_records.cc) \
+LIB_bulk   := $(addprefix client/admin/,backup/backup_file.cc check/fsck_join.cc check/sorted_records.cc) \
     $(addprefix client/cli/,bench/bench_io_run.cc bench/bench_meta.cc command.cc files/find.cc files/ls.cc) \
     $(addprefix client/tree/snapshots/,changes.cc copy_progress.cc file_copies.cc images.cc mirror.cc restore.cc scratch_rows.cc tree_sync.cc)
 LIB_cli    := $(filter-out $(LIB_bulk),$(call sources,client/cli))
@@ -118,7 +117,7 @@ LIB_api    := $(call sources,client/api)
 LIB_client := $(filter-out $(foreach l,bulk cli mounts keys admin api,$(LIB_$(l))),$(call sources,client))
 LIB_s3protocol := $(call sources,s3/protocol)
 LIB_s3     := $(filter-out $(LIB_s3protocol),$(call sources,s3))
-LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
+LIB_sim    := $(call sources,tests/sim) tests/sim/main.cc
 LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
 PRODUCT := core store map raft registry shard cdc blocks client bulk admin keys mounts cli fuse s3protocol s3
 LIBRARIES := $(PRODUCT) api sim scale

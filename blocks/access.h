@@ -5,7 +5,7 @@
 #pragma once
 
 #include "blocks/messages.h"
-#include "core/net/handshake.h"
+#include "core/net/security/handshake.h"
 
 namespace skua::blocks {
 

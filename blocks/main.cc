@@ -20,10 +20,10 @@
 #include "core/base/log.h"
 #include "core/base/version.h"
 #include "core/data/disk_class.h"
-#include "core/net/address.h"
-#include "core/net/advertise.h"
 #include "core/net/pool.h"
 #include "core/net/server.h"
+#include "core/net/sockets/address.h"
+#include "core/net/sockets/advertise.h"
 
 namespace skua::blocks {
 namespace {

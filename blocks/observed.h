@@ -1,8 +1,8 @@
-// What a block server tells those who watch it (core/net/monitor.h).
+// What a block server tells those who watch it (core/net/monitoring/monitor.h).
 #pragma once
 
 #include "blocks/service.h"
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 
 namespace skua::blocks {
 

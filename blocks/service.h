@@ -17,9 +17,9 @@
 #include "blocks/store/store.h"
 #include "blocks/work/adopter.h"
 #include "blocks/work/background.h"
-#include "core/net/gate.h"
+#include "core/cluster/registry_messages.h"
+#include "core/net/security/gate.h"
 #include "core/net/server.h"
-#include "registry/messages.h"
 
 namespace skua::blocks {
 

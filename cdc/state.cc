@@ -5,9 +5,9 @@
 #include "cdc/transaction.h"
 #include "cdc/veto.h"
 #include "core/base/probe.h"
-#include "core/net/rights.h"
+#include "core/cluster/host_messages.h"
+#include "core/net/security/rights.h"
 #include "core/wire/level.h"
-#include "raft/messages.h"
 
 namespace skua::cdc {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include "core/base/machine.h"
 #include "core/base/random.h"
-#include "core/net/address.h"
-#include "core/net/handshake.h"
+#include "core/net/security/handshake.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::client {
 

@@ -1,4 +1,5 @@
-// Metrics: what the kernel asked of a mount and how it was answered, for those who watch the mount (core/net/monitor.h).
+// Metrics: what the kernel asked of a mount and how it was answered, for those who watch the mount
+// (core/net/monitoring/monitor.h).
 //
 // One thread, that of the mount.
 #pragma once
@@ -6,7 +7,7 @@
 #include <array>
 #include <map>
 #include <string>
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 
 namespace skua::fuse {
 

@@ -26,7 +26,7 @@ struct MountOptions : vfs::Options {
     double timeout_s = 30;           // soft: how long a server may be away
     std::optional<u64> direct_read;  // readers of files with at least so many bytes bypass the page cache
     std::string snapshot;            // the path of a directory in one, if only that is mounted
-    std::string monitor;             // address for metrics (core/net/monitor.h)
+    std::string monitor;             // address for metrics (core/net/monitoring/monitor.h)
     std::vector<std::string> others; // for libfuse
     std::vector<std::string> labels; // context= and the like, for SELinux
     unsigned long flags = 0;         // MS_NOEXEC, MS_NOATIME, ... of mount(2)

@@ -20,7 +20,7 @@
 #include "core/base/result.h"
 #include "core/base/version.h"
 #include "core/net/group.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "core/store/kv.h"
 #include "core/wire/codec.h"
 
@@ -106,7 +106,8 @@ public:
     virtual Class classify(std::string_view body) const = 0;
     // Of a client's command: is it taken when the disks have little room? What deletes is, and what must not stop.
     virtual bool frees(std::string_view) const { return true; }
-    // Is a client's key enough for it (core/net/rights.h)? Else only proven servers, and who has the cluster's key, may ask.
+    // Is a client's key enough for it (core/net/security/rights.h)? Else only proven servers, and who has the cluster's key, may
+    // ask.
     virtual bool clientsMayAsk(std::string_view) const { return false; }
     // Is it of those that nobody waits for (garbage, sweeps, checks)? Such requests come last.
     virtual bool background(std::string_view) const { return false; }

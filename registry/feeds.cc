@@ -1,6 +1,6 @@
 #include "registry/feeds.h"
 
-#include "registry/map_client.h"
+#include "core/cluster/map_client.h"
 
 namespace skua::registry {
 

@@ -4,7 +4,7 @@
 #include <set>
 #include "cdc/messages.h"
 #include "core/base/log.h"
-#include "raft/messages.h"
+#include "core/cluster/host_messages.h"
 #include "registry/ops/apply.h"
 #include "registry/state.h"
 #include "shard/messages.h"

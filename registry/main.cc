@@ -4,7 +4,7 @@
 #include <memory>
 #include "core/base/config.h"
 #include "core/data/geometry.h"
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 #include "core/wire/level.h"
 #include "raft/process/shell.h"
 #include "registry/page.h"

@@ -7,7 +7,7 @@
 #include <set>
 #include "core/base/log.h"
 #include "core/base/sim_check.h"
-#include "raft/messages.h"
+#include "core/cluster/host_messages.h"
 #include "registry/ops/apply.h"
 #include "registry/state.h"
 

@@ -8,7 +8,7 @@
 #include <set>
 #include "core/base/config.h"
 #include "core/data/geometry.h"
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 
 namespace skua::registry {
 

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 #include "blocks/messages.h"
+#include "core/cluster/host_messages.h"
+#include "core/cluster/registry_messages.h"
 #include "core/data/backup.h"
-#include "raft/messages.h"
-#include "registry/messages.h"
 
 namespace skua::registry {
 

@@ -1,8 +1,8 @@
 // What the registry keeps. Heartbeats are not here: they live in the leader's memory (state.h).
 #pragma once
 
+#include "core/cluster/registry_messages.h"
 #include "core/store/table.h"
-#include "registry/messages.h"
 
 namespace skua::registry {
 

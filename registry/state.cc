@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include "core/base/sim_check.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "registry/ops/apply.h"
 
 namespace skua::registry {

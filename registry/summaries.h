@@ -5,7 +5,7 @@
 #pragma once
 
 #include <vector>
-#include "registry/messages.h"
+#include "core/cluster/registry_messages.h"
 
 namespace skua::registry {
 

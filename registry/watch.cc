@@ -3,8 +3,8 @@
 #include <algorithm>
 #include "core/async/ring.h"
 #include "core/base/config.h"
-#include "core/net/keys.h"
 #include "core/net/pool.h"
+#include "core/net/security/keys.h"
 #include "raft/process/directory.h"
 #include "shard/messages.h"
 

@@ -2,7 +2,7 @@
 // holds nothing that two replicas could see differently. Values for the length of one call.
 #pragma once
 
-#include "core/net/keys.h"
+#include "core/net/security/keys.h"
 #include "raft/state_machine.h"
 #include "shard/repair/disks.h"
 #include "shard/schema.h"

@@ -5,7 +5,7 @@
 #include "core/base/probe.h"
 #include "core/base/sim_check.h"
 #include "core/data/generation.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "core/wire/level.h"
 #include "raft/replica/backup.h"
 #include "shard/access/guard.h"

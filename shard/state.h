@@ -10,7 +10,7 @@
 #include <memory>
 #include <set>
 #include <utility>
-#include "core/net/keys.h"
+#include "core/net/security/keys.h"
 #include "raft/state_machine.h"
 #include "shard/names/expiry.h"
 #include "shard/names/root_scheme.h"

@@ -3,7 +3,7 @@
 
 #include <sys/stat.h>
 #include "core/base/message.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "shard/message_parts.h"
 
 namespace skua::shard {

@@ -9,7 +9,8 @@ import declarations, references
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 CORE = {"core/base": set(), "core/wire": {"core/base"}, "core/async": {"core/base"}, "core/net": {"core/base", "core/wire", "core/async"},
-        "core/store": {"core/base", "core/wire"}, "core/data": {"core/base", "core/wire"}}
+        "core/store": {"core/base", "core/wire"}, "core/data": {"core/base", "core/wire"},
+        "core/cluster": {"core/base", "core/wire", "core/async", "core/net", "core/data"}}
 ALL_CORE = set(CORE)
 ROLES = {"registry", "shard", "cdc", "blocks"}
 MAY = dict(CORE, raft=ALL_CORE, registry=ALL_CORE | {"raft"}, shard=ALL_CORE | {"raft"}, cdc=ALL_CORE | {"raft"}, blocks=set(ALL_CORE),
@@ -40,8 +41,7 @@ def check_includes(path, text, complain):
         other = folder_of(target)
         if other is None or other == folder or other in MAY[folder]:
             continue
-        role = folder not in CORE
-        if role and target in {r + "/messages.h" for r in ROLES | {"raft"}} | {"registry/map_client.h", "registry/key_client.h"}:
+        if folder not in CORE and folder != "raft" and target in {r + "/messages.h" for r in ROLES}:
             continue
         complain(m.start(), f"{folder} may not include {target}")
 

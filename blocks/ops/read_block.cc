@@ -1,12 +1,12 @@
 // ReadBlock: Pages and their sums, as they are on the disk.
 #include "blocks/service.h"
-#include "core/net/address.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::blocks {
 
 namespace {
 
-// Null, unless the reply can travel through shared memory (core/net/payloads.h).
+// Null, unless the reply can travel through shared memory (core/net/local/payloads.h).
 MakeBuffer sharedMemoryOf(const Service::Call& call, u32 length) {
     if (length <= net::kCopiedPayload) return nullptr;
     const auto from = net::parseAddress(call.peer.address);

@@ -8,7 +8,7 @@
 #include <map>
 #include "blocks/messages.h"
 #include "core/async/sync.h"
-#include "registry/map_client.h"
+#include "core/cluster/map_client.h"
 
 namespace skua::blocks {
 

@@ -11,7 +11,7 @@
 
 #include "blocks/work/repair.h"
 #include "blocks/work/scrub.h"
-#include "core/net/name_claim.h"
+#include "core/net/sockets/name_claim.h"
 
 namespace skua::blocks {
 

@@ -1,7 +1,7 @@
 #include "blocks/work/workers.h"
 
 #include "blocks/work/parity.h"
-#include "registry/key_client.h"
+#include "core/cluster/key_client.h"
 
 namespace skua::blocks {
 

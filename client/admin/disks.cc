@@ -1,7 +1,7 @@
 #include "client/admin/disks.h"
 
 #include <fmt/format.h>
-#include "client/admin/repairs.h"
+#include "client/admin/status/repairs.h"
 #include "core/data/geometry.h"
 
 namespace skua::admin {

@@ -9,7 +9,7 @@ namespace skua::admin {
 // A new cluster reaches its level a few seconds after its start, and this waits for that. NotSupported: it has a lower one.
 Task<Result<>> waitForKeyLevel(Client& client);
 Task<Result<net::KeyList>> listKeys(Client& client);
-// Sends one of the changes of registry/key_messages.h. The registry's own group reaches a level a moment after the cluster.
+// Sends one of the changes of core/cluster/key_messages.h. The registry's own group reaches a level a moment after the cluster.
 template <class R>
 Task<Result<typename R::Reply>> changeKeys(Client& client, R request) {
     for (int attempt = 1;; attempt++) {

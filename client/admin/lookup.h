@@ -3,7 +3,7 @@
 #pragma once
 
 #include <map>
-#include "registry/messages.h"
+#include "core/cluster/registry_messages.h"
 
 namespace skua::admin {
 

@@ -3,7 +3,7 @@
 #pragma once
 
 #include <fmt/format.h>
-#include "core/net/keys.h"
+#include "core/net/security/keys.h"
 
 namespace skua::admin {
 

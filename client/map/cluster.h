@@ -17,9 +17,9 @@
 #include <vector>
 #include "core/async/clock.h"
 #include "core/async/sync.h"
+#include "core/cluster/map_client.h"
 #include "core/net/group_caller.h"
 #include "core/net/transport.h"
-#include "registry/map_client.h"
 
 namespace skua::client {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include "blocks/messages.h"
-#include "core/net/address.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::client {
 

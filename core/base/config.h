@@ -3,7 +3,7 @@
 //   cluster = 0123456789abcdef              the cluster's id, 16 hex digits
 //   registry = 127.0.0.1:4711, 127.0.0.1:4712
 //   key = local.key                         a client's key file; relative to the file that says so
-//   key = <64 hex>                          instead: this file is a client's key file, too (core/net/keys.h)
+//   key = <64 hex>                          instead: this file is a client's key file, too (core/net/security/keys.h)
 //   cluster_key = cluster.key               servers only
 //   reservation = 1h                        how long the ids that a writer reserves stay valid
 //   block_cache = 1G                        memory of each block server for data that was read

@@ -16,7 +16,7 @@ inline constexpr const char* kRelease = "0.0.0";
 #endif
 inline constexpr u32 kOldestLevel = 2; // release 7b0b4ae
 inline constexpr u32 kLevel = 12;
-inline constexpr u32 kProtocol = 12;   // of frames and messages: the highest that we speak (core/net/handshake.h)
+inline constexpr u32 kProtocol = 12;   // of frames and messages: the highest that we speak (core/net/security/handshake.h)
 inline constexpr u32 kFormat = kLevel; // of servers' folders: the highest that we open (core/base/folder_format.h)
 
 inline std::string versionText() {

@@ -1,5 +1,5 @@
 // What a backup of the metadata asks each group, and what a restore gives it (raft/replica/with_backup.h; the file:
-// client/admin/backup_file.h).
+// client/admin/backup/backup_file.h).
 //
 //   HoldChanges ─► all groups have said yes ─► TakeRows ─► ReadRows, part after part          a backup
 //   RestoreRows, part after part ─► FinishRestore ─► (an administrator) ConfirmRestore        a restore, into a group without

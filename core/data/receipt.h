@@ -1,6 +1,6 @@
 // Receipts and read keys: what block services and shards prove to each other without talking.
 //
-// Keys come from core/net/keys.h: a receipt key per block service (derived from the cluster key and the
+// Keys come from core/net/security/keys.h: a receipt key per block service (derived from the cluster key and the
 // service's id), one read-key key per cluster. Comparisons take constant time. Values only.
 #pragma once
 

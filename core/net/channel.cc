@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <cerrno>
 #include "core/base/backoff.h"
-#include "core/net/address.h"
-#include "core/net/dial.h"
+#include "core/net/sockets/address.h"
+#include "core/net/sockets/dial.h"
 #include "core/wire/codec.h"
 
 namespace skua::net {

@@ -6,8 +6,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 #include <algorithm>
-#include "core/net/lend.h"
-#include "core/net/tls.h"
+#include "core/net/local/lend.h"
+#include "core/net/security/tls.h"
 
 namespace skua::net {
 

@@ -12,8 +12,8 @@
 #include <vector>
 #include "core/async/loops.h"
 #include "core/async/sync.h"
-#include "core/net/handshake.h"
-#include "core/net/payloads.h"
+#include "core/net/local/payloads.h"
+#include "core/net/security/handshake.h"
 #include "core/net/unsent.h"
 
 namespace skua::net {

@@ -4,10 +4,10 @@
 #include <cerrno>
 #include <cstring>
 #include "core/base/log.h"
-#include "core/net/address.h"
-#include "core/net/gate.h"
-#include "core/net/listen.h"
-#include "core/net/tls.h"
+#include "core/net/security/gate.h"
+#include "core/net/security/tls.h"
+#include "core/net/sockets/address.h"
+#include "core/net/sockets/listen.h"
 #include "core/wire/print.h"
 
 namespace skua::net {

@@ -18,7 +18,7 @@
 #include "core/async/sync.h"
 #include "core/base/pace.h"
 #include "core/net/connection.h"
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 
 namespace skua::net {
 

@@ -27,9 +27,9 @@ struct Address {
 enum class Role : u8 { kClient = 1, kServer = 2 };
 
 enum class Kind : u8 {
-    kGroup = 1,   // raft/messages.h: GroupRequest -> GroupReply; any replicated service
-    kHost = 2,    // raft/messages.h: HostRequest (Format, status); between servers
-    kRaft = 3,    // raft/messages.h: between members of groups
+    kGroup = 1,   // core/cluster/host_messages.h: GroupRequest -> GroupReply; any replicated service
+    kHost = 2,    // core/cluster/host_messages.h: HostRequest (Format, status); between servers
+    kRaft = 3,    // core/cluster/host_messages.h: between members of groups
     kBlocks = 4,  // blocks/messages.h
     kKeys = 5,    // key_list.h: AskAboutKeys
     kError = 255, // an Error instead of a reply

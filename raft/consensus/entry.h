@@ -1,9 +1,9 @@
 // Entry: one record of a group's log, and the rows that the host keeps beside a machine's.
 #pragma once
 
+#include "core/cluster/host_messages.h"
 #include "core/net/group.h"
 #include "core/store/table.h"
-#include "raft/messages.h"
 #include "raft/state_machine.h"
 
 namespace skua::raft {

@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <variant>
 #include <vector>
-#include "raft/messages.h"
+#include "core/cluster/host_messages.h"
 
 namespace skua::raft {
 

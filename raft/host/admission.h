@@ -26,7 +26,7 @@
 #include <vector>
 #include "core/base/version.h"
 #include "core/net/group.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 
 namespace skua::raft {
 

@@ -4,8 +4,8 @@
 #include <algorithm>
 #include <set>
 #include "core/base/probe.h"
-#include "core/net/rights.h"
-#include "registry/messages.h"
+#include "core/cluster/registry_messages.h"
+#include "core/net/security/rights.h"
 
 namespace skua::raft {
 

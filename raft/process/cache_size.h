@@ -3,7 +3,7 @@
 
 #include <string>
 #include "core/base/machine.h"
-#include "registry/messages.h"
+#include "core/cluster/registry_messages.h"
 
 namespace skua::raft {
 

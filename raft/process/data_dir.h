@@ -14,7 +14,7 @@
 #include <vector>
 #include "core/base/config.h"
 #include "core/base/result.h"
-#include "registry/messages.h"
+#include "core/cluster/registry_messages.h"
 
 namespace skua::raft {
 

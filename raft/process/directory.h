@@ -6,8 +6,8 @@
 
 #include <functional>
 #include "core/async/sync.h"
+#include "core/cluster/map_client.h"
 #include "core/net/group_caller.h"
-#include "registry/map_client.h"
 
 namespace skua::raft {
 

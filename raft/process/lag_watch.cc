@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 #include <algorithm>
-#include "registry/messages.h"
+#include "core/cluster/registry_messages.h"
 
 namespace skua::raft {
 

@@ -10,8 +10,8 @@
 
 #include <string>
 #include "core/async/offload.h"
-#include "core/net/gate.h"
-#include "raft/messages.h"
+#include "core/cluster/host_messages.h"
+#include "core/net/security/gate.h"
 #include "raft/process/data_dir.h"
 #include "raft/process/directory.h"
 

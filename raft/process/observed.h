@@ -1,7 +1,7 @@
-// What a metadata server tells those who watch it (core/net/monitor.h).
+// What a metadata server tells those who watch it (core/net/monitoring/monitor.h).
 #pragma once
 
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 #include "raft/host/server.h"
 #include "raft/process/lag_watch.h"
 

@@ -1,7 +1,7 @@
 #include "raft/process/open_requests.h"
 
+#include "core/cluster/host_messages.h"
 #include "core/data/backup.h"
-#include "raft/messages.h"
 
 namespace skua::raft {
 

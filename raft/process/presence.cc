@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 #include "core/base/log.h"
-#include "core/net/name_claim.h"
+#include "core/net/sockets/name_claim.h"
 
 namespace skua::raft {
 

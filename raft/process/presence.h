@@ -11,8 +11,8 @@
 #include "core/async/ring.h"
 #include "core/async/sync.h"
 #include "core/async/task.h"
-#include "core/net/gate.h"
 #include "core/net/group_caller.h"
+#include "core/net/security/gate.h"
 #include "raft/host/server.h"
 #include "raft/process/directory.h"
 

@@ -11,9 +11,9 @@
 #include "core/async/ring.h"
 #include "core/async/sync.h"
 #include "core/async/task.h"
-#include "core/net/keys.h"
+#include "core/cluster/host_messages.h"
 #include "core/net/pool.h"
-#include "raft/messages.h"
+#include "core/net/security/keys.h"
 #include "raft/process/directory.h"
 
 namespace skua::raft {

@@ -16,9 +16,10 @@
 #include "core/base/log.h"
 #include "core/base/machine.h"
 #include "core/base/version.h"
+#include "core/cluster/key_client.h"
 #include "core/data/summed_file.h"
-#include "core/net/address.h"
-#include "core/net/advertise.h"
+#include "core/net/sockets/address.h"
+#include "core/net/sockets/advertise.h"
 #include "raft/log/log_cut.h"
 #include "raft/log/log_rest.h"
 #include "raft/process/cache_size.h"
@@ -32,7 +33,6 @@
 #include "raft/process/rows_upkeep.h"
 #include "raft/replica/replica_rows.h"
 #include "raft/replica/with_backup.h"
-#include "registry/key_client.h"
 
 namespace skua::raft {
 

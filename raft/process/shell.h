@@ -43,10 +43,10 @@ struct HostRole {
 struct HostOptions {
     Common common;
     std::string name;         // "shard-0"
-    std::string advertise;    // --advertise (core/net/advertise.h)
+    std::string advertise;    // --advertise (core/net/sockets/advertise.h)
     std::string address_file; // written once listening: the first address
     std::string cache_mib;    // --cache-mib (cache_size.h)
-    std::string monitor;      // --monitor (core/net/monitor.h)
+    std::string monitor;      // --monitor (core/net/monitoring/monitor.h)
     u64 loops = 1;            // --loops (group_loops.h); 0: as configured, or by the machine
     u64 segment_bytes = 64u << 20;
 };

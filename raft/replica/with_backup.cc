@@ -1,7 +1,7 @@
 #include "raft/replica/with_backup.h"
 
 #include "core/base/probe.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "core/wire/level.h"
 
 namespace skua::raft {

@@ -2,7 +2,7 @@
 #include "registry/keys.h"
 
 #include <fmt/format.h>
-#include "core/net/keys.h"
+#include "core/net/security/keys.h"
 #include "registry/ops/apply.h"
 
 namespace skua::registry {

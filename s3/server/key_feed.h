@@ -6,7 +6,7 @@
 #include <atomic>
 #include <mutex>
 #include "client/process.h"
-#include "core/net/gate.h"
+#include "core/net/security/gate.h"
 
 namespace skua::s3 {
 

@@ -3,7 +3,7 @@
 
 #include <map>
 #include <mutex>
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 #include "s3/protocol/message.h"
 
 namespace skua::s3 {

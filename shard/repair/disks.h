@@ -8,7 +8,7 @@
 #include <string>
 #include <unordered_map>
 #include <vector>
-#include "registry/messages.h"
+#include "core/cluster/registry_messages.h"
 
 namespace skua::shard {
 

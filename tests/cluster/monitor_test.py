@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""What servers and mounts tell Prometheus and load balancers (core/net/monitor.h), checked with promtool; and the registry's web
+"""What servers and mounts tell Prometheus and load balancers (core/net/monitoring/monitor.h), checked with promtool; and the registry's web
 page (registry/page.h), in headless Chromium."""
 import glob, json, os, re, shutil, subprocess, sys, tempfile
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include "core/cluster/registry_messages.h"
 #include "core/data/placement.h"
-#include "registry/messages.h"
 
 namespace skua::scale {
 

@@ -2,16 +2,16 @@
 
 #include <time.h>
 #include "core/data/geometry.h"
-#include "tests/sim/disk_faults.h"
-#include "tests/sim/editors.h"
-#include "tests/sim/intruder.h"
-#include "tests/sim/lockers.h"
-#include "tests/sim/older_copy.h"
-#include "tests/sim/photographers.h"
-#include "tests/sim/stranding.h"
-#include "tests/sim/tenants.h"
-#include "tests/sim/uploaders.h"
-#include "tests/sim/verify.h"
+#include "tests/sim/checks/verify.h"
+#include "tests/sim/faults/disk_faults.h"
+#include "tests/sim/faults/older_copy.h"
+#include "tests/sim/faults/stranding.h"
+#include "tests/sim/users/editors.h"
+#include "tests/sim/users/intruder.h"
+#include "tests/sim/users/lockers.h"
+#include "tests/sim/users/photographers.h"
+#include "tests/sim/users/tenants.h"
+#include "tests/sim/users/uploaders.h"
 
 namespace skua::sim {
 

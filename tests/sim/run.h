@@ -1,7 +1,7 @@
 // Run: one simulated cluster from formatting to the last purge, by one seed.
 #pragma once
 
-#include "tests/sim/host.h"
+#include "tests/sim/machines/host.h"
 #include "tests/sim/world.h"
 
 namespace skua::sim {

@@ -4,9 +4,9 @@
 #include <string>
 #include "blocks/messages.h"
 #include "cdc/messages.h"
+#include "core/cluster/host_messages.h"
+#include "core/cluster/registry_messages.h"
 #include "core/data/backup.h"
-#include "raft/messages.h"
-#include "registry/messages.h"
 #include "shard/messages.h"
 
 using namespace skua;
@@ -116,7 +116,7 @@ Made from the declarations (`make protocol`), and checked to be current by `make
 
 Integers are little-endian; `string` has a u16 length, `Bytes` and `[]` a u32 one; `?` is a byte 0 or 1 before the value; a message's tag
 is one byte before its fields (`core/wire/codec.h:encode`). Fields that a later level added (`core/base/version.h`) are encoded differently;
-`core/wire/codec.h` shows how. Frames, the handshake and their limits: `core/net/frame.h`, `core/net/handshake.h`. How payloads travel: `core/net/payloads.h`.
+`core/wire/codec.h` shows how. Frames, the handshake and their limits: `core/net/frame.h`, `core/net/security/handshake.h`. How payloads travel: `core/net/local/payloads.h`.
 A request to a replicated service travels in a GroupRequest, its answer in a GroupReply:
 
 )");
@@ -124,10 +124,11 @@ A request to a replicated service travels in a GroupRequest, its answer in a Gro
         "| | fields |\n|---|---|\n| GroupRequest | %s |\n| GroupReply | %s |\n| RetryAfter | %s; the body of a GroupReply that "
         "says Busy |\n",
         fieldsOf<net::GroupRequest>().c_str(), fieldsOf<net::GroupReply>().c_str(), fieldsOf<net::RetryAfter>().c_str());
-    Rows<raft::HostRequest>::print("Between hosts", "`raft/messages.h`. The sender must have the cluster key.");
+    Rows<raft::HostRequest>::print("Between hosts", "`core/cluster/host_messages.h`. The sender must have the cluster key.");
     Rows<backup::Request>::print("Backup and restore",
                                  "`core/data/backup.h`. Every group answers these if the sender has the cluster key.");
-    Rows<registry::Request>::print("Registry", "`registry/messages.h`. Tags from 32 on are the leader's own log entries.");
+    Rows<registry::Request>::print("Registry",
+                                   "`core/cluster/registry_messages.h`. Tags from 32 on are the leader's own log entries.");
     Rows<shard::Request>::print("Shard",
                                 "`shard/messages.h` and the headers that it includes. Tags below 64 are reads; 96 and 97 come "
                                 "from servers only; from 112 on the leader's own.");

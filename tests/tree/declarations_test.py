@@ -30,7 +30,7 @@ def fields_are_added_at_the_end_and_say_since_when():
     attributes, old = "core/data/rows.h", "device, parent, entries)"
     added = complaint(attributes, (old, "device, parent, entries, flags)"), ("u32 entries = 0; ", "u32 entries = 0, flags = 0; "))
     assert "rows.h:" in added and f"GROWN({NEXT}, 16)" in added, added
-    servers, fields = "registry/messages.h", "FIELDS(id, up, silent_ms, leads, low"
+    servers, fields = "core/cluster/registry_messages.h", "FIELDS(id, up, silent_ms, leads, low"
     grown = "u32 level = 0, other = 0; " + fields
     assert not complaint(servers, (fields + ")", f"{grown}, level) GROWN({NEXT}, 5)"))
     assert not complaint(servers, (fields + ")", f"{grown}, level, other) GROWN({NEXT}, 5, {NEXT + 1}, 6)"))
@@ -58,13 +58,13 @@ def types_tags_letters_and_numbers_stay():
     assert "Tags are never reused" in complaint("blocks/messages.h", ("MESSAGE(5, DropBlock)", "MESSAGE(12, DropBlock)"), ("MESSAGE(11, Troubles)", "MESSAGE(5, Troubles)"))
     assert "keep it, and answer it" in complaint("shard/read_messages.h", ("MESSAGE(17, Check)", "MESSAGE(29, Check)"))
     assert "keep the table" in complaint("shard/schema.h", ("Table<'y'", "Table<'l'"))
-    assert "Numbers stay with their values" in complaint("registry/messages.h", ("kReadOnly = 1, kDraining = 2", "kReadOnly = 1, kNew = 2, kDraining = 5"))
-    assert not complaint("registry/messages.h", ("kRemoved = 4", "kRemoved = 4, kNew = 5"))
+    assert "Numbers stay with their values" in complaint("core/cluster/registry_messages.h", ("kReadOnly = 1, kDraining = 2", "kReadOnly = 1, kNew = 2, kDraining = 5"))
+    assert not complaint("core/cluster/registry_messages.h", ("kRemoved = 4", "kRemoved = 4, kNew = 5"))
 
 
 @promise
 def every_release_counts_not_only_the_first():
-    messages = "registry/messages.h"
+    messages = "core/cluster/registry_messages.h"
     assert "Tags are never reused" in complaint(messages, ("MESSAGE(11, Announce)", "MESSAGE(15, Announce)"), ("MESSAGE(12, GetLevels)", "MESSAGE(11, GetLevels)"))
     assert f"WIDENED_ID(ServerId, u32, {NEXT}, u64)" in complaint("core/base/types.h", ("STRONG_ID(ServerId, u32)", f"WIDENED_ID(ServerId, u32, {LAST}, u64)"))
 

@@ -1,6 +1,6 @@
 #include "blocks/store/read/slot_reader.h"
 
-#include "core/net/payloads.h"
+#include "core/net/local/payloads.h"
 
 namespace skua::blocks {
 

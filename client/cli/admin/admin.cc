@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 #include <filesystem>
 #include <nlohmann/json.hpp>
-#include "client/admin/fsck.h"
+#include "client/admin/check/fsck.h"
 #include "client/admin/members.h"
 #include "client/cli/all.h"
 #include "client/cli/cluster/cluster_disks.h"

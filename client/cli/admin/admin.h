@@ -7,7 +7,7 @@
 namespace skua::cli {
 
 // Runs `work` with a client and connections that show the cluster's key, which everything that changes the cluster needs
-// (core/net/rights.h). skua.conf of a local cluster names the key. Errors are printed.
+// (core/net/security/rights.h). skua.conf of a local cluster names the key. Errors are printed.
 using KeyedWork = std::function<Task<Result<>>(Client&, net::Pool&)>;
 int withClusterKey(client::Process& process, const KeyedWork& work);
 int withClusterKey(const Settings& settings, const KeyedWork& work);

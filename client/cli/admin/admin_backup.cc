@@ -1,8 +1,8 @@
 // admin backup and admin restore: all metadata into one file, and back into empty metadata servers.
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/admin/backup.h"
-#include "client/admin/backup_snapshots.h"
+#include "client/admin/backup/backup.h"
+#include "client/admin/backup/backup_snapshots.h"
 #include "client/admin/keys.h"
 #include "client/cli/admin/admin.h"
 #include "client/cli/interrupt.h"

@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <filesystem>
 #include "client/admin/keys.h"
-#include "client/admin/rebuild.h"
+#include "client/admin/recovery/rebuild.h"
 #include "client/cli/admin/admin.h"
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/setup/plan.h"

@@ -5,7 +5,7 @@
 #include <iostream>
 #include <set>
 #include "client/admin/keys.h"
-#include "client/admin/recovery.h"
+#include "client/admin/recovery/recovery.h"
 #include "client/cli/admin/admin.h"
 
 namespace skua::cli {

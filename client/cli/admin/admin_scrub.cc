@@ -1,7 +1,7 @@
 // admin scrub --now: reads a whole disk at once.
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/admin/scrub.h"
+#include "client/admin/check/scrub.h"
 #include "client/cli/admin/admin.h"
 #include "client/cli/progress.h"
 

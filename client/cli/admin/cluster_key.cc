@@ -1,5 +1,5 @@
 #include "client/cli/admin/admin.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 
 namespace skua::cli {
 

@@ -12,8 +12,8 @@
 #include <cstdlib>
 #include <filesystem>
 #include <thread>
-#include "client/admin/activity.h"
-#include "client/admin/startup.h"
+#include "client/admin/status/activity.h"
+#include "client/admin/status/startup.h"
 #include "client/cli/cluster/cluster_folder.h"
 #include "client/cli/setup/server_env.h"
 #include "core/base/config.h"

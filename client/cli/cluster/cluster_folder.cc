@@ -13,7 +13,7 @@
 #include "core/base/durable.h"
 #include "core/base/random.h"
 #include "core/base/values.h"
-#include "core/net/keys.h"
+#include "core/net/security/keys.h"
 
 namespace skua::cli {
 

@@ -7,7 +7,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <thread>
-#include "client/admin/startup.h"
+#include "client/admin/status/startup.h"
 #include "client/cli/cluster/cluster_disks.h"
 #include "client/cli/cluster/cluster_folder.h"
 #include "client/cli/cluster/gateway.h"

@@ -5,7 +5,7 @@
 #include "client/cli/cluster/mounts.h"
 #include "client/mounts/remount.h"
 #include "core/base/config.h"
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 
 namespace skua::cli {
 

@@ -1,7 +1,7 @@
 // df: what there is room for.
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/admin/repairs.h"
+#include "client/admin/status/repairs.h"
 #include "client/cli/all.h"
 #include "client/cli/status/status_text.h"
 #include "client/tree/policy.h"

@@ -2,7 +2,7 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <unordered_map>
-#include "client/admin/endangered.h"
+#include "client/admin/check/endangered.h"
 #include "client/cli/all.h"
 
 namespace skua::cli {

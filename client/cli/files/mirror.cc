@@ -10,7 +10,7 @@
 #include "client/vfs/paths/path_error.h"
 #include "core/base/machine.h"
 #include "core/base/values.h"
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 #include "core/store/kv_rocksdb.h"
 
 namespace skua::cli {

@@ -6,7 +6,7 @@
 #include <map>
 #include "client/cli/command.h"
 #include "core/data/geometry.h"
-#include "core/net/address.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::cli {
 

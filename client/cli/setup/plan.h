@@ -21,7 +21,7 @@ inline constexpr const char* kSetupConfig = "/etc/skua/skua.conf";
 inline constexpr const char* kSetupEnv = "/etc/skua/server.env";
 inline constexpr const char* kSetupData = "/var/lib/skua";
 inline constexpr u64 kSetupPort = 4711, kSetupShards = 16, kSetupS3Port = 9000;
-inline constexpr u64 kSetupToMonitor = 5000; // from a server's port to that of its metrics (core/net/monitor.h)
+inline constexpr u64 kSetupToMonitor = 5000; // from a server's port to that of its metrics (core/net/monitoring/monitor.h)
 
 struct SetupWish {
     std::string address, name, domain;

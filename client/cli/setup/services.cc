@@ -16,7 +16,7 @@
 #include <map>
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/setup/plan.h"
-#include "core/net/address.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::cli {
 

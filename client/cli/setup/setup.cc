@@ -9,13 +9,13 @@
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
-#include "client/admin/startup.h"
+#include "client/admin/status/startup.h"
 #include "client/cli/cluster/local_cluster.h"
 #include "client/cli/setup/plan.h"
 #include "client/cli/setup/services.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
-#include "core/net/address.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::cli {
 

@@ -3,12 +3,12 @@
 #include <ctime>
 #include <filesystem>
 #include <sstream>
-#include "client/admin/troubles.h"
+#include "client/admin/status/troubles.h"
 #include "client/cli/all.h"
 #include "client/cli/cluster/cluster_disks.h"
 #include "client/cli/cluster/mounts.h"
 #include "client/cli/status/status_text.h"
-#include "core/net/handshake.h"
+#include "core/net/security/handshake.h"
 
 namespace skua::cli {
 

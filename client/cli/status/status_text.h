@@ -1,7 +1,7 @@
 // What `skua status` prints: one line if all is well; otherwise everything that is wrong, each with what to do. Pure.
 #pragma once
 
-#include "client/admin/status.h"
+#include "client/admin/status/status.h"
 
 namespace skua::cli {
 

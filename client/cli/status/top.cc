@@ -4,7 +4,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include <nlohmann/json.hpp>
-#include "client/admin/activity.h"
+#include "client/admin/status/activity.h"
 #include "client/cli/all.h"
 
 namespace skua::cli {

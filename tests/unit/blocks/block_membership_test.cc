@@ -8,8 +8,8 @@
 #include <fstream>
 #include <future>
 #include "core/base/log.h"
+#include "core/cluster/host_messages.h"
 #include "core/data/receipt.h"
-#include "raft/messages.h"
 #include "shard/messages.h"
 #include "tests/unit/support/block_service.h"
 

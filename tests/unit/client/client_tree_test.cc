@@ -1,5 +1,5 @@
 // Trees that are deep or wide: time and memory grow with the work, and no faster.
-#include "client/admin/endangered.h"
+#include "client/admin/check/endangered.h"
 #include "client/tree/remove.h"
 #include "client/tree/undelete.h"
 #include "client/tree/walk.h"

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <filesystem>
-#include "client/admin/fsck.h"
-#include "client/admin/fsck_join.h"
+#include "client/admin/check/fsck.h"
+#include "client/admin/check/fsck_join.h"
 #include "client/admin/shards.h"
 #include "client/data/edit.h"
 #include "core/data/generation.h"

@@ -1,5 +1,5 @@
 // What a client's key is enough for: files, and nothing that changes the cluster.
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include <gtest/gtest.h>
 #include <set>
 #include "cdc/messages.h"

@@ -1,6 +1,6 @@
 // Volumes, and what the limits of a key allow in them.
 #include <sys/stat.h>
-#include "client/admin/fsck.h"
+#include "client/admin/check/fsck.h"
 #include "client/data/edit.h"
 #include "client/data/folds.h"
 #include "shard/check/invariants.h"

@@ -1,5 +1,5 @@
 // Which address a server tells the others.
-#include "core/net/advertise.h"
+#include "core/net/sockets/advertise.h"
 #include <gtest/gtest.h>
 #include <net/if.h>
 #include <sched.h>

@@ -8,7 +8,7 @@
 #include <fstream>
 #include <sstream>
 #include "core/base/version.h"
-#include "core/net/keys.h"
+#include "core/net/security/keys.h"
 #include "raft/process/data_dir.h"
 
 namespace skua {

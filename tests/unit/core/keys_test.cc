@@ -1,5 +1,5 @@
 // Key files, and the keys that are made from the cluster's.
-#include "core/net/keys.h"
+#include "core/net/security/keys.h"
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 #include <cstdlib>

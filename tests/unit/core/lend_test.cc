@@ -1,5 +1,5 @@
 // Payloads that a local server reads from the caller's memory.
-#include "core/net/lend.h"
+#include "core/net/local/lend.h"
 
 #include <fcntl.h>
 #include <sys/uio.h>

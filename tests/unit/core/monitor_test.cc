@@ -1,11 +1,11 @@
 // What a process tells over HTTP to those who watch it.
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 
 #include <gtest/gtest.h>
 #include <httplib.h>
 #include <future>
-#include "core/net/address.h"
-#include "core/net/http_server.h"
+#include "core/net/monitoring/http_server.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::net {
 namespace {

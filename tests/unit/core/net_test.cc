@@ -2,8 +2,8 @@
 // network may do to us.
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include "core/net/dial.h"
-#include "core/net/shared_payloads.h"
+#include "core/net/local/shared_payloads.h"
+#include "core/net/sockets/dial.h"
 #include "tests/unit/support/net_fixture.h"
 
 namespace skua::net {

@@ -1,5 +1,5 @@
 // Which way a payload takes. net_test.cc has a client of the previous release.
-#include "core/net/payloads.h"
+#include "core/net/local/payloads.h"
 
 #include <gtest/gtest.h>
 

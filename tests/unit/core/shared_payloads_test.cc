@@ -1,5 +1,5 @@
 // Replies whose payloads are in memory that server and client share.
-#include "core/net/shared_payloads.h"
+#include "core/net/local/shared_payloads.h"
 
 #include <fcntl.h>
 #include "tests/unit/support/net_fixture.h"

@@ -1,5 +1,5 @@
 // Encrypted connections: what arrives, and what somebody on the way can see or do.
-#include "core/net/tls.h"
+#include "core/net/security/tls.h"
 #include <openssl/ssl.h>
 #include <cstring>
 #include <fstream>

@@ -1,7 +1,7 @@
 // Servers with wrong clocks: the registry refuses none of them, and names them.
 #include <gtest/gtest.h>
+#include "core/cluster/host_messages.h"
 #include "core/store/kv_memory.h"
-#include "raft/messages.h"
 #include "registry/state.h"
 
 namespace skua::registry {

@@ -1,6 +1,6 @@
 // The registry of a cluster that grows: changes instead of whole maps, the shards' summaries, and added shards.
 #include "cdc/messages.h"
-#include "registry/map_client.h"
+#include "core/cluster/map_client.h"
 #include "shard/messages.h"
 #include "tests/unit/support/registry_harness.h"
 

@@ -1,5 +1,5 @@
 // The registry's list of named keys, and the copies that servers keep of it.
-#include "core/net/gate.h"
+#include "core/net/security/gate.h"
 #include "tests/unit/support/client_world.h"
 #include "tests/unit/support/registry_harness.h"
 

@@ -7,7 +7,7 @@
 #include <cstring>
 #include "core/base/config.h"
 #include "core/base/random.h"
-#include "core/net/handshake.h"
+#include "core/net/security/handshake.h"
 
 namespace skua::net::release2 {
 

@@ -6,10 +6,10 @@
 #include <unistd.h>
 #include "core/async/sync.h"
 #include "core/base/random.h"
-#include "core/net/address.h"
-#include "core/net/gate.h"
 #include "core/net/pool.h"
+#include "core/net/security/gate.h"
 #include "core/net/server.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::net {
 

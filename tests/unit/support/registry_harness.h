@@ -4,9 +4,9 @@
 #include <gtest/gtest.h>
 #include <algorithm>
 #include <map>
+#include "core/cluster/host_messages.h"
 #include "core/net/group_caller.h"
 #include "core/store/kv_memory.h"
-#include "raft/messages.h"
 #include "registry/ops/apply.h"
 #include "registry/state.h"
 

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <filesystem>
 #include <fstream>
-#include "client/admin/backup_file.h"
+#include "client/admin/backup/backup_file.h"
 
 namespace skua::admin {
 namespace {

@@ -1,6 +1,6 @@
 // Which groups `skua admin recover-group --all` recovers, and with whose copy.
 #include <gtest/gtest.h>
-#include "client/admin/recovery.h"
+#include "client/admin/recovery/recovery.h"
 
 namespace skua::admin {
 namespace {

@@ -1,8 +1,8 @@
 // `skua admin fsck`: what crosses shards is found, and what only changed while it was looked at is not.
-#include "client/admin/fsck.h"
+#include "client/admin/check/fsck.h"
 #include <gtest/gtest.h>
 #include <algorithm>
-#include "client/admin/fsck_join.h"
+#include "client/admin/check/fsck_join.h"
 #include "shard/names/entries.h"
 #include "tests/unit/support/client_world.h"
 
