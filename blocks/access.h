@@ -1,4 +1,4 @@
-// Access: whether a block server serves a request of this peer (docs/security.md). Pure.
+// Access: whether a block server serves a request of this peer (docs/operating/security.md). Pure.
 //
 // Everybody needs a read key to read. A key with limits also needs a write key to write, which the shard gives to the owner of
 // a reservation. A block's id contains its reservation, so nobody can fill, finish or drop the blocks of another client.

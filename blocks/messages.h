@@ -1,4 +1,4 @@
-// What a block service is asked (docs/protocol.md). net::Kind::kBlocks: the body is an encoded Request, or
+// What a block service is asked (docs/reference/protocol.md). net::Kind::kBlocks: the body is an encoded Request, or
 // the encoded Reply struct of the request; the payload is data of a block, whole pages, page-aligned.
 //
 // One process serves several disks: `service` says which (unknown here: NotFound, look at a newer map).

@@ -1,4 +1,4 @@
-// What a disk of a block service holds (docs/formats.md, "A disk of blocks").
+// What a disk of a block service holds (docs/internals/formats.md, "A disk of blocks").
 //
 //   DIR/FORMAT            text, `key = value`: whose disk this is (disk.h); its flock is the disk's lock
 //   DIR/segments/000001   a sparse file with slots of one size class (slots.h); numbers from 1

@@ -1,4 +1,4 @@
-// Guard: what the limits of a key mean for the coordinator's requests (docs/security.md). Pure.
+// Guard: what the limits of a key mean for the coordinator's requests (docs/operating/security.md). Pure.
 //
 // The coordinator does not know the volume of a directory. So its steps name the key's volume, and the shards check them
 // (shard/access/guard.h).

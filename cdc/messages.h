@@ -1,4 +1,4 @@
-// What the coordinator is asked: all that touches two directories (docs/architecture.md,
+// What the coordinator is asked: all that touches two directories (docs/internals/architecture.md,
 // "Operations on two directories"). A request is answered when its transaction has ended; a repeat waits for it.
 #pragma once
 

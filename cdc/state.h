@@ -1,4 +1,5 @@
-// The coordinator: what touches two directories, as durable steps (docs/architecture.md, "Operations on two directories").
+// The coordinator: what touches two directories, as durable steps (docs/internals/architecture.md, "Operations on two
+// directories").
 //
 // A transaction is a row from its Begin (the client's own request, logged) to its end; its answers come as
 // logged StepDone entries, and a step is sent only when the entry that decides it is applied. So a new

@@ -91,7 +91,7 @@ Error noMap(const Given& given, const Look& look) {
         Code::Unavailable,
         look.why + named +
             ". Is the cluster running? `skua cluster up` starts a local one. If it runs, its registry may have lost its "
-            "majority (docs/recovery.md)");
+            "majority (docs/operating/recovery.md)");
 }
 
 // Sets `file`.

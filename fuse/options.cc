@@ -144,7 +144,7 @@ std::string optionHelp() {
     return "Options for -o, several with commas:\n"
            "  ro                  nothing can be changed\n"
            "  snapshot=PATH       mounts only this directory of a snapshot, as /lab/.snapshots/monday; it implies ro\n"
-           "  noatime             reading does not change access times (see docs/consistency.md)\n"
+           "  noatime             reading does not change access times (see docs/internals/consistency.md)\n"
            "  remount,ro          makes an existing mount read-only; remount,rw makes it writable again\n"
            "  allow_other         other users may use the mount (they always may if root mounts; otherwise /etc/fuse.conf must "
            "allow it)\n"

@@ -28,7 +28,7 @@ namespace skua::raft {
 
 struct GroupSummary; // messages.h
 
-// The two times of a log entry (docs/consistency.md, "Time"); for queries: as an entry made now would have.
+// The two times of a log entry (docs/internals/consistency.md, "Time"); for queries: as an entry made now would have.
 struct Time {
     Wall wall;
     Age age;

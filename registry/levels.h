@@ -1,4 +1,4 @@
-// Levels: which releases the cluster's servers run, and when its level rises (core/base/version.h; docs/upgrades.md,
+// Levels: which releases the cluster's servers run, and when its level rises (core/base/version.h; docs/operating/upgrades.md,
 // "Levels"). The memory of the registry's leader; without leadership it is empty. Pure.
 //
 //   level 2, ready 2 ── every server knows level 4, for ten minutes or until an administrator says so ──► level 4, ready 2

@@ -1,4 +1,4 @@
-// What a shard is asked (docs/protocol.md). Reads, the clients' writes, the
+// What a shard is asked (docs/reference/protocol.md). Reads, the clients' writes, the
 // steps of the coordinator (what they are: steps.h), and messages between shards. Tags below 64 are reads, from 64 on logged.
 //
 // Names are 1..255 bytes without '/' and NUL, not "." or "..". Whoever makes an inode or writes blocks

@@ -223,7 +223,7 @@ struct Usage {
         FIELDS(inodes, files, directories, bytes, past_bytes, garbage_blocks)
     };
 };
-// Checks some rows against the invariants of docs/consistency.md and goes on at the cursor (empty: start, end).
+// Checks some rows against the invariants of docs/internals/consistency.md and goes on at the cursor (empty: start, end).
 // Facts are what crosses groups, for `skua admin fsck` to join.
 struct Check {
     MESSAGE(17, Check)

@@ -1,5 +1,5 @@
-// What the coordinator asks of shards, one step of a transaction after the other (docs/architecture.md; cdc/ops has the scripts).
-// A step goes to a shard as messages.h:Step.
+// What the coordinator asks of shards, one step of a transaction after the other (docs/internals/architecture.md; cdc/ops has the
+// scripts). A step goes to a shard as messages.h:Step.
 #pragma once
 
 #include <string>

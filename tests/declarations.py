@@ -5,12 +5,12 @@ with their letters. tests/stored/format-N/declarations.txt is what it was in the
     python3 tests/declarations.py [COMMIT]      prints the declarations of this tree, or of a commit, as such a file has them
 
 `make lint` calls complaints(): a change after which this tree would misread what an earlier release has written, or would be misread
-by it. The rules are in docs/formats.md."""
+by it. The rules are in docs/internals/formats.md."""
 import glob, os, re, subprocess, sys
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 FOLDERS = ("core", "raft", "registry", "shard", "cdc", "blocks")
-RULES = "The rules are in docs/formats.md."
+RULES = "The rules are in docs/internals/formats.md."
 OTHER_ENUMS = {"net::Kind", "net::Role", "raft::RecordKind", "raft::GroupRecordKind"}    # sent or stored, though in no FIELDS
 OPEN, CLOSE = "<({", ">)}"
 

@@ -55,7 +55,7 @@ def in_page(page, text):
 
 def in_source(text):
     """Yields (position, complaint)."""
-    # A comment goes on in the next line: docs/consistency.md,\n// "Invariants"
+    # A comment goes on in the next line: docs/internals/consistency.md,\n// "Invariants"
     between = r"(?:\s|//|#)*"
     for m in re.finditer(r"(?<![\w/.{}*-])((?:[\w-]+/)*[\w-]+\.md)\b(?:," + between + r'"([^"\n]+)")?', text):
         path, wanted = m[1], m[2]

@@ -99,7 +99,7 @@ USUAL := $(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES)))
 # It calls make for each part, with as many jobs as fit.
 IN_PARTS := MAKEFLAGS= MAKELEVEL= exec python3 tests/check.py
 ifneq ($(and $(SUITES),$(PARTS)$(filter check,$(MAKECMDGOALS))),)
-$(error SUITES does not go with PARTS or with `make check`; choose with PARTS alone, which docs/testing.md lists)
+$(error SUITES does not go with PARTS or with `make check`; choose with PARTS alone, which docs/internals/testing.md lists)
 endif
 ifeq ($(SUITES),)
 test-long: test-tools | deps-long
@@ -135,7 +135,7 @@ bench-rig: all
 scale: $(SCALE)
 	@python3 tests/scale/scale.py --build $(O) $(if $(RECORD),--record)
 protocol: $(O)/tests/protocol
-	$(O)/tests/protocol > docs/protocol.md
+	$(O)/tests/protocol > docs/reference/protocol.md
 lint: | deps-lint
 	@python3 tests/lint.py
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')

@@ -4,9 +4,9 @@
 // larger by the sums that follow the data. A segment is a sparse file of slots of one class, so a slot is only an address:
 // a block *uses* its length and its sums, and the rest of the file needs no disk space.
 //
-// What a file occupies beyond that is *spare*. Overwriting it is twice as fast as writing fresh space (docs/architecture.md),
-// so free slots that still have their space ("ready") go first. A trim returns the spare space of a segment to the file
-// system, where every class can have it.
+// What a file occupies beyond that is *spare*. Overwriting it is twice as fast as writing fresh space
+// (docs/internals/architecture.md), so free slots that still have their space ("ready") go first. A trim returns the spare space
+// of a segment to the file system, where every class can have it.
 //
 // The sizes of slots and of their parts are whole pages. A slot costs four bytes of memory. Thread-safety: none.
 #pragma once

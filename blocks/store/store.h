@@ -1,5 +1,5 @@
-// Store: the blocks of one disk (rows: schema.h; on disk: docs/formats.md, "A disk of blocks"). It owns these parts, starts and
-// stops them, and erases blocks, which concerns them all. Each part uses only those before it, column by column.
+// Store: the blocks of one disk (rows: schema.h; on disk: docs/internals/formats.md, "A disk of blocks"). It owns these parts,
+// starts and stops them, and erases blocks, which concerns them all. Each part uses only those before it, column by column.
 //
 //   health.h          whether the disk responds and may be written     space.h       free space, slots, a full disk
 //   segment_files.h   the files that hold the slots                    unsettled.h   blocks that no shard has confirmed

@@ -1,4 +1,4 @@
-// Administers keys: asks the registry to change its list, and the servers what they know of it (docs/security.md).
+// Administers keys: asks the registry to change its list, and the servers what they know of it (docs/operating/security.md).
 // The client and the transport must show the cluster's key.
 #pragma once
 

@@ -1,4 +1,4 @@
-// The secret with which S3 clients sign for a named key (docs/s3.md). It has a purpose of its own, so it cannot serve for a
+// The secret with which S3 clients sign for a named key (docs/using/s3.md). It has a purpose of its own, so it cannot serve for a
 // mount.
 #pragma once
 

@@ -5,7 +5,7 @@
 
 namespace skua::admin {
 
-inline constexpr u64 kInodesPerShard = 50'000'000; // on average; docs/deploy.md says why
+inline constexpr u64 kInodesPerShard = 50'000'000; // on average; docs/operating/deploy.md says why
 
 // How many shards a cluster should add; 0: it has enough. Afterwards it has room for at least twice its inodes.
 u16 shardsToAdd(u16 shards, u64 inodes);

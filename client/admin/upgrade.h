@@ -1,5 +1,5 @@
 // What is to be said about an upgrade: which server runs which release, what the next level waits for, and what to type next.
-// `admin upgrade` and `status` show it. reportUpgrade() is pure; the tasks ask the registry. Design: docs/upgrades.md.
+// `admin upgrade` and `status` show it. reportUpgrade() is pure; the tasks ask the registry. Design: docs/operating/upgrades.md.
 #pragma once
 
 #include <nlohmann/json.hpp>

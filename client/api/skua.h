@@ -1,4 +1,4 @@
-/* libskua: SkuaFS for programs, without a mount. This header is the reference; docs/programs.md has examples.
+/* libskua: SkuaFS for programs, without a mount. This header is the reference; docs/using/programs.md has examples.
  *
  *   cc program.c $(pkg-config --cflags --libs skua)
  *

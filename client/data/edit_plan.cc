@@ -22,7 +22,7 @@ Task<Result<DataRows>> dataRowsIn(FileReader& base, const Ranges& ranges) {
     co_return rows;
 }
 
-// An edit of up to 64 spans is one commit (docs/consistency.md), at however many places it changes them.
+// An edit of up to 64 spans is one commit (docs/internals/consistency.md), at however many places it changes them.
 void joinForOneCommit(EditPlan& plan) {
     Ranges spans;
     for (const auto& [from, to] : plan.changed) spans.add(from / plan.full_span, (to - 1) / plan.full_span + 1);

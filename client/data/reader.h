@@ -1,4 +1,4 @@
-// FileReader: the bytes of one content, as it was opened (docs/architecture.md, "How a file is read").
+// FileReader: the bytes of one content, as it was opened (docs/internals/architecture.md, "How a file is read").
 //
 //   CO_TRY(auto reply, co_await client.metadata.open(inode));
 //   FileReader reader(client, std::move(reply));

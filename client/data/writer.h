@@ -1,4 +1,4 @@
-// FileWriter: bytes become erasure-coded, durable blocks (docs/architecture.md, "How a file is written").
+// FileWriter: bytes become erasure-coded, durable blocks (docs/internals/architecture.md, "How a file is written").
 //
 //   FileWriter writer(client, policy, dir.shard());
 //   CO_TRY_OK(co_await writer.append(bytes));  ...  writer.skip(n) for holes

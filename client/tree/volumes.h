@@ -1,4 +1,4 @@
-// Volumes: directory trees to which a key can be confined (docs/security.md). Errors name the path.
+// Volumes: directory trees to which a key can be confined (docs/operating/security.md). Errors name the path.
 #pragma once
 
 #include "client/client.h"

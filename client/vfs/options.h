@@ -1,4 +1,4 @@
-// The options of a file system (vfs.h). docs/mount.md explains those of the same names.
+// The options of a file system (vfs.h). docs/using/mount.md explains those of the same names.
 #pragma once
 
 #include "core/base/types.h"

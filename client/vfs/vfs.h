@@ -4,9 +4,9 @@
 //   ... file.h, names.h, listing.h, attributes.h, xattrs.h by node; paths/paths.h by path ...
 //   commitAll() of commit/leaving.h, then finish()
 //
-// Calls of this client see a change at once; other clients see it after close or sync (docs/consistency.md). The library checks
-// no permissions: that is the front end's job. A Vfs and its files belong to the thread of the client's clock, and between two
-// awaits nothing else runs. The client and the front end outlive it.
+// Calls of this client see a change at once; other clients see it after close or sync (docs/internals/consistency.md). The
+// library checks no permissions: that is the front end's job. A Vfs and its files belong to the thread of the client's clock, and
+// between two awaits nothing else runs. The client and the front end outlive it.
 #pragma once
 
 #include "client/client.h"

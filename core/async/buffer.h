@@ -1,6 +1,6 @@
 // Buffer: a slice of shared bytes, aligned to 64 or more at its start, that many may hold.
 //
-// Touching fresh memory is the dearest thing on our machines (docs/architecture.md), so big buffers come
+// Touching fresh memory is the dearest thing on our machines (docs/internals/architecture.md), so big buffers come
 // from a BufferPool: allocated once in huge pages, touched once, reused for ever. A Buffer that came
 // from a pool goes back when its last holder lets go, on any thread.
 #pragma once

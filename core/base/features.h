@@ -1,5 +1,5 @@
 // Feature: what a cluster does only from some level on (core/base/version.h). This is the one table of those levels, and
-// docs/upgrades.md lists the same features for administrators.
+// docs/operating/upgrades.md lists the same features for administrators.
 //
 // A server asks `now.has(feature)` (raft/state_machine.h), which answers from the log, so that all replicas agree. A client asks
 // `metadata.features().has(feature)` (client/meta/features.h). The value of a feature is its level, and never changes.

@@ -1,6 +1,6 @@
 // The format of a server's folder: the number in its FORMAT file. This build opens every one from kOldestLevel to kLevel and
-// leaves the number as it is; it rises only with the cluster's level (docs/upgrades.md), because a release opens no folder
-// whose number it does not know.
+// leaves the number as it is; it rises only with the cluster's level (docs/operating/upgrades.md), because a release opens no
+// folder whose number it does not know.
 #pragma once
 
 #include <string>

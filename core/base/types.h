@@ -108,7 +108,7 @@ struct ContentId {
     friend constexpr auto operator<=>(const ContentId&, const ContentId&) = default;
 };
 
-// --- time: two kinds, never mixed (docs/consistency.md, "Time") --------------------------------------
+// --- time: two kinds, never mixed (docs/internals/consistency.md, "Time") --------------------------------------
 
 // Nanoseconds since 1970, strictly increasing within a group's log. For people and retention.
 STRONG_ID(Wall, u64);

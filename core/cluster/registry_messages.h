@@ -1,4 +1,4 @@
-// What the registry is told and asked (docs/protocol.md). Heartbeats change only the leader's memory.
+// What the registry is told and asked (docs/reference/protocol.md). Heartbeats change only the leader's memory.
 #pragma once
 
 #include <algorithm>

@@ -1,5 +1,5 @@
-// The extended attribute in which a file keeps its S3 ETag (docs/formats.md). Its value begins with the state of the file that
-// it describes, and counts for nothing in any other state. So shards and mounts need not know about it.
+// The extended attribute in which a file keeps its S3 ETag (docs/internals/formats.md). Its value begins with the state of the
+// file that it describes, and counts for nothing in any other state. So shards and mounts need not know about it.
 #pragma once
 
 #include <fmt/format.h>

@@ -56,7 +56,7 @@ CellBytes cellBytes(const Geometry& g, const Stripe& s, u32 block);
 Geometry choose(const Policy& resolved, u64 length);
 // Bytes of a full span under this policy: what a writer cuts a long file into.
 u32 maxSpan(const Policy& resolved);
-// The complete default for a cluster of so many failure domains (docs/cli.md, "Policies").
+// The complete default for a cluster of so many failure domains (docs/using/cli.md, "Policies").
 Policy defaultPolicy(u32 domains);
 // Fields of `own` that are not set are taken from `parent`.
 Policy inherit(const Policy& own, const Policy& parent);

@@ -37,7 +37,7 @@ struct BlockId {
 };
 
 using Mac = std::array<u8, 16>; // HMAC-SHA256, truncated
-using ReadKey = Mac;            // of a content: lets its blocks be read (docs/architecture.md)
+using ReadKey = Mac;            // of a content: lets its blocks be read (docs/internals/architecture.md)
 
 using Fingerprint = std::array<u8, 32>; // core/data/fingerprint.h
 

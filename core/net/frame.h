@@ -14,7 +14,7 @@
 //   56       8     XXH3-64 of bytes 0..55
 //   64             body, padded with zeros to a multiple of 64; then payload, padded likewise
 //
-// Everything starts at multiples of 64, so that the kernel copies into aligned memory (docs/architecture.md).
+// Everything starts at multiples of 64, so that the kernel copies into aligned memory (docs/internals/architecture.md).
 // The payload has no sum here: blocks carry sums of their pages from end to end.
 //
 // FrameParser is the receiving half, pure: it says where the next bytes go and takes them. After an

@@ -1,5 +1,5 @@
 // How anybody asks a replicated group, and what comes back: the envelope of every request to a
-// registry, coordinator or shard. docs/consistency.md, "Exactly once", rests on these fields.
+// registry, coordinator or shard. docs/internals/consistency.md, "Exactly once", rests on these fields.
 #pragma once
 
 #include "core/base/errors.h"

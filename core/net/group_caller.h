@@ -1,4 +1,4 @@
-// GroupCaller: asks replicated groups, exactly once (docs/consistency.md, "Exactly once").
+// GroupCaller: asks replicated groups, exactly once (docs/internals/consistency.md, "Exactly once").
 //
 //   GroupCaller caller(clock, transport, directory, ClientId{...}, Random(seed), limits);
 //   CO_TRY(auto reply, co_await caller.mutate(groupOf(dir.shard()), request));

@@ -1,4 +1,4 @@
-// FLUSH, RELEASE, FSYNC: when what was written becomes everybody's (docs/consistency.md).
+// FLUSH, RELEASE, FSYNC: when what was written becomes everybody's (docs/internals/consistency.md).
 //
 // FLUSH comes with every close of every descriptor, from children who inherited one too. It commits if it
 // comes from the process that opened the file, or if that one has closed it or ended. A new file that is

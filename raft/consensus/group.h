@@ -1,6 +1,6 @@
 // Group: one replica of a replicated log, purely: step(now, input) -> effects. Raft (Ongaro's thesis) with
 // pre-vote, check-quorum, leader leases, read-index, leadership transfer, pipelining, learners and membership
-// changes of one voter at a time. docs/replication.md says why each rule is there.
+// changes of one voter at a time. docs/internals/replication.md says why each rule is there.
 //
 //              timeout                majority would vote          majority voted
 //   Follower ───────────► PreCandidate ───────────────► Candidate ───────────────► Leader

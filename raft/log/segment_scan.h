@@ -2,7 +2,7 @@
 //
 //   look through each segment, in pieces ─► where whole writes stand ─► which of them count ─► their records, in order
 //
-// Torn and corrupt are told apart (docs/formats.md): let S be the highest `synced` that any whole write has. A bad
+// Torn and corrupt are told apart (docs/internals/formats.md): let S be the highest `synced` that any whole write has. A bad
 // write with a number up to S was durable: corruption. From the first bad write after S on, everything was never
 // acknowledged: it is cut. A tear leaves bytes that can be read: where the next write would stand and the disk refuses to
 // say, that is corruption too.

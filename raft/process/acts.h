@@ -1,4 +1,4 @@
-// Acts: the requests that get an audit line (docs/security.md, "Audit"). Each role's main.cc lists its own.
+// Acts: the requests that get an audit line (docs/operating/security.md, "Audit"). Each role's main.cc lists its own.
 #pragma once
 
 #include <string>

@@ -156,7 +156,8 @@ public:
             }
             // One member: nobody else has what was lost. The group stays down rather than forget a promise.
             // Nor can the others go on: nothing is appended behind damage.
-            server_->setTroubleOfAll("its log is damaged (" + log_->trouble() + "); docs/recovery.md says how to repair it");
+            server_->setTroubleOfAll("its log is damaged (" + log_->trouble() +
+                                     "); docs/operating/recovery.md says how to repair it");
         } else if (const Result<> summed = dir_.addChecksum(); !summed) {
             log::warn("FORMAT stays without a checksum why=\"{}\"", summed.error().message());
         }

@@ -1,5 +1,6 @@
 // RememberedAnswers: the answers that a replica's rows keep, one row each beside the effect of the request, and how they are
-// forgotten: when their client says that it has heard them, else after ten minutes of age (docs/consistency.md, "Exactly once").
+// forgotten: when their client says that it has heard them, else after ten minutes of age (docs/internals/consistency.md,
+// "Exactly once").
 //
 // Nearly every entry ends the memory of an earlier answer. To find it without searching millions of rows, each replica lists the
 // answers that the rows have of a client, and reads the list again from the rows where it was lost. What is written does not

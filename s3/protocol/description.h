@@ -1,4 +1,4 @@
-// What S3 adds to a file, as the values of extended attributes (docs/formats.md). Users can write these on a mount, so
+// What S3 adds to a file, as the values of extended attributes (docs/internals/formats.md). Users can write these on a mount, so
 // the readers pass over all that is malformed. Pure.
 #pragma once
 

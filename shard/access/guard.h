@@ -1,4 +1,4 @@
-// Guard: what the limits of a key mean for each request (docs/security.md). Pure, and the same on every replica.
+// Guard: what the limits of a key mean for each request (docs/operating/security.md). Pure, and the same on every replica.
 //
 //   request ─► guard() ─► leases are recalled, looks are noted ─► the operation
 //

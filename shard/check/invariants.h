@@ -1,4 +1,4 @@
-// What is always true of a shard (docs/consistency.md, "Invariants"), checked over its rows: by the simulator after
+// What is always true of a shard (docs/internals/consistency.md, "Invariants"), checked over its rows: by the simulator after
 // every run (all shards at once), by tests, and by Check for `skua admin fsck`, a bounded part per call.
 //
 //   within one shard      3 (directories: entries; totals of links where no other shard can have a say)

@@ -1,4 +1,5 @@
-// Patches: small edits that the shard keeps as rows, over the spans of a content (docs/architecture.md, "How a file is edited").
+// Patches: small edits that the shard keeps as rows, over the spans of a content (docs/internals/architecture.md, "How a file is
+// edited").
 //
 //   patches        xx     x xxx                xxxx      one row for each page that has any
 //   spans     |     A       |    B    |     hole     |   always cover 0..size

@@ -1,4 +1,4 @@
-// Reservations: the right of one client to use ids of this shard (docs/consistency.md, "Exactly once").
+// Reservations: the right of one client to use ids of this shard (docs/internals/consistency.md, "Exactly once").
 //
 //   (none) ──make──► alive until age + 1 h ──use, keep──► alive longer ──a logged Purge──► gone, for ever
 //

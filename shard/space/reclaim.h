@@ -1,4 +1,4 @@
-// Reclaim: when the disks fill up, a leader frees sooner what only waits to be freed (docs/cli.md, "Space").
+// Reclaim: when the disks fill up, a leader frees sooner what only waits to be freed (docs/using/cli.md, "Space").
 //
 //   Pressure::kShort       replaced blocks, and past versions whose retention has ended, wait one minute instead of 30
 //   Pressure::kVeryShort   past versions that are 30 minutes old lose their retention, those first that would end first

@@ -2,7 +2,7 @@
 """Figures with their bounds, as ratios against a baseline taken in the same run (`make bench`).
 
 Ours and the baseline alternate five times; medians and spread are printed and written to build/bench.json:
-[{name, value, unit, bound, holds}]. Runs alone (a lock), in a scratch directory. --record writes docs/benchmarks.md's
+[{name, value, unit, bound, holds}]. Runs alone (a lock), in a scratch directory. --record writes docs/reference/benchmarks.md's
 tables anew; nothing else touches docs/. --quick: one round of small sizes, to see that it works.
 """
 import argparse, calendar, fcntl, json, os, re, resource, statistics, subprocess, sys, time
@@ -331,7 +331,7 @@ def main():
     with open(os.path.join(ROOT, "build/bench.json"), "w") as f:
         json.dump(results, f, indent=1)
     if args.record:
-        page = os.path.join(ROOT, "docs/benchmarks.md")
+        page = os.path.join(ROOT, "docs/reference/benchmarks.md")
         text = open(page).read()
         stamp = time.strftime("%Y-%m-%d") + ", " + subprocess.run(["git", "rev-parse", "--short", "HEAD"], cwd=ROOT, capture_output=True, text=True).stdout.strip()
         stamp += f", with {stolen:.0f} % CPU steal"

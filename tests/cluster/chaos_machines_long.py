@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Six machines, set up by the commands of docs/deploy.md. Every ten seconds a disk is wiped, filled or corrupted, or a machine loses
+"""Six machines, set up by the commands of docs/operating/deploy.md. Every ten seconds a disk is wiped, filled or corrupted, or a machine loses
 power and comes back, under writers and editors. Afterwards every acknowledged byte can be read, and no span misses a block.
 
     SEED=n chaos_machines_long.py       another order; an hour, CHAOS_SECONDS=n for others. Of `make test-long`.
@@ -83,7 +83,7 @@ def port_of(machine):
 
 def set_up(machines):
     """As the manual says; but a disk is dead after five seconds."""
-    with open(f"{ROOT}/docs/deploy.md") as f:
+    with open(f"{ROOT}/docs/operating/deploy.md") as f:
         section = f.read().split("## Set up the machines")[1].split("\n## ")[0]
     _, make, copy, join, _ = re.findall(r"^    (sudo .+)$", section, re.M)
     first, *others = machines.all

@@ -1,4 +1,4 @@
-"""A cluster on several machines, by the commands that docs/deploy.md has, as they stand there. As root; without, only what needs no
+"""A cluster on several machines, by the commands that docs/operating/deploy.md has, as they stand there. As root; without, only what needs no
 machines of its own."""
 import hmac, json, os, re, shutil, subprocess, sys, tempfile
 
@@ -7,7 +7,7 @@ from harness import BUILD, ROOT, main, promise, run, slow, wait_for
 from machines import Machines
 
 
-def commands(words, page="docs/deploy.md"):
+def commands(words, page="docs/operating/deploy.md"):
     """Those that stand below the sentence with these words."""
     with open(f"{ROOT}/{page}") as f:
         below = re.sub(r"\n(?=[^\n ])", " ", f.read()).split(words)
@@ -56,7 +56,7 @@ def the_manuals_commands_make_a_cluster_of_three_machines():
             first.sh(command)
         first.sh("head -c 20000000 /dev/urandom > /tmp/large && cp /tmp/large /mnt/skua/large && cmp /tmp/large /mnt/skua/large")
 
-        for command in commands("Make a volume and a key for each group:", "docs/security.md"):
+        for command in commands("Make a volume and a key for each group:", "docs/operating/security.md"):
             first.sh(command)
         first.sh("echo ours | skua put --config physics-1.conf /note && grep ours /mnt/skua/physics/note")
         assert first.sh("skua ls --config biology-1.conf /").stdout == b""
@@ -125,7 +125,7 @@ def servers_started_by_hand_keep_three_copies_as_soon_as_three_run():
 
     try:
         secret, cluster = b"Z" * 32, "00000000000000aa"
-        salted = hmac.digest(b"skua keys 1", secret, "sha256")     # docs/architecture.md, "Keys and connections"
+        salted = hmac.digest(b"skua keys 1", secret, "sha256")     # docs/internals/architecture.md, "Keys and connections"
         client = hmac.digest(salted, f"client {cluster} 1 local".encode() + b"\x01", "sha256")
         for name, text in (("cluster.key", f"key = {secret.hex()}\n"), ("local.key", f"name = local\nversion = 1\nkey = {client.hex()}\n")):
             with open(f"{folder}/{name}", "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as f:

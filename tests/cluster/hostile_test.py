@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Bad input and faults get what docs/failures.md says, and stop no process."""
+"""Bad input and faults get what docs/internals/failures.md says, and stop no process."""
 import os, random, shutil, socket, subprocess, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))

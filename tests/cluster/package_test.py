@@ -93,7 +93,7 @@ def a_user_hears_why_a_mount_cannot_be_unmounted():
 def the_line_of_the_manual_in_fstab_mounts_it():
     require_mount()
     m = installed()
-    manual = run("sh", "-c", f"cat {ROOT}/docs/*.md").stdout.decode()
+    manual = run("sh", "-c", f"cat {ROOT}/docs/*/*.md").stdout.decode()
     line = re.search(r"/etc/skua/skua\.conf +\S+ +fuse\.skua +\S+ +0 +0", manual)[0]
     point = line.split()[1]
     # The cluster of the promise before this one, or a new one.

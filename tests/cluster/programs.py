@@ -38,5 +38,5 @@ def import_skuafs():
 
 
 def examples(language):
-    with open(f"{ROOT}/docs/programs.md", encoding="utf-8") as f:
+    with open(f"{ROOT}/docs/using/programs.md", encoding="utf-8") as f:
         return re.findall(rf"^```{language}\n(.*?)^```", f.read(), re.M | re.S)

@@ -189,7 +189,7 @@ def a_damaged_copy_that_was_set_aside_is_put_back_by_hand_where_the_others_are_l
         c.start("shard-1")
         assert "set aside" in c.log("shard-1")
         c.kill("shard-1")
-        for name in ("FORMAT", "log", "rows"):      # as docs/failures.md says
+        for name in ("FORMAT", "log", "rows"):      # as docs/internals/failures.md says
             old = f"{folder}/{name}"
             shutil.rmtree(old) if os.path.isdir(old) else os.remove(old)
             os.rename(f"{folder}/suspect/{name}", old)

@@ -260,7 +260,7 @@ def record(rows):
     commit = run("git", "rev-parse", "--short", "HEAD", cwd=ROOT).stdout.decode().strip()
     table = f"Taken {time.strftime('%Y-%m-%d')}, {commit}.\n\n| what | value | goal | reached |\n|---|---|---|---|\n"
     table += "".join(f"| {what} | {value} | {bound} | {'yes' if holds else 'no'} |\n" for what, value, bound, holds in rows)
-    with open(ROOT + "/docs/benchmarks.md", "r+", encoding="utf-8") as f:
+    with open(ROOT + "/docs/reference/benchmarks.md", "r+", encoding="utf-8") as f:
         text = re.sub(r"(?<=<!-- rig figures -->\n).*(?=<!-- end of rig figures -->)", lambda _: table, f.read(), flags=re.S)
         f.seek(0)
         f.truncate()
@@ -272,7 +272,7 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", help=", ".join(parts) + " (default: all)")
     parser.add_argument("--build", default=BUILD, help="folder of the programs")
-    parser.add_argument("--record", action="store_true", help="write the table of all parts into docs/benchmarks.md")
+    parser.add_argument("--record", action="store_true", help="write the table of all parts into docs/reference/benchmarks.md")
     args = parser.parse_args()
     if set(args.parts) - set(parts):
         parser.error("the parts are " + ", ".join(parts))

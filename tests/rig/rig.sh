@@ -89,7 +89,7 @@ hardware() {
     done; done
 }
 
-servers() {     # as in docs/deploy.md; each machine has its own /etc and /var/lib
+servers() {     # as in docs/operating/deploy.md; each machine has its own /etc and /var/lib
     ln -s "$(realpath "$1")" "$W/bin"
     local new="--machines 6 --metadata $(address 1),$(address 2),$(address 3)"
     for m in $MACHINES; do

@@ -2,7 +2,7 @@
 // virtual time. The first that fails is told: its seed, why, and its last 50 events; exit 1.
 //
 //   --trace     every event is a line            --calm       no faults
-//   --bug NAME  one planted (docs/testing.md)    --repeat     each seed twice: the same story?
+//   --bug NAME  one planted (docs/internals/testing.md)    --repeat     each seed twice: the same story?
 //   --rush      8 users, 200 operations a second or more, for 10 s: how many of them has a real second? (make bench)
 #include <chrono>
 #include <csignal>

@@ -1,5 +1,5 @@
 """A line for everything in a directory: path, mode, owner, links, size, mtime, xattrs, sum or target. Two of them compare as text.
-A stored cluster keeps the manifest that its own release printed; docs/formats.md says how to store another."""
+A stored cluster keeps the manifest that its own release printed; docs/internals/formats.md says how to store another."""
 import hashlib, os, stat
 
 

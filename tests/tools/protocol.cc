@@ -1,4 +1,4 @@
-// Prints docs/protocol.md from the declarations of all messages; tests/tree/protocol_test.py compares.
+// Prints docs/reference/protocol.md from the declarations of all messages; tests/tree/protocol_test.py compares.
 #include <cstdio>
 #include <set>
 #include <string>

@@ -19,15 +19,15 @@ def complaints(check, *args):
 
 @promise
 def references_that_lead_nowhere_are_found():
-    page = "docs/failures.md"
+    page = "docs/internals/failures.md"
     assert complaints(references.in_page, page, "[a](consistency.md#time) `raft/process/shell.cc:request` `raft/process/shell.cc` [b](#clients-and-mounts)") == []
-    assert complaints(references.in_page, page, "[a](no.md)") == ["docs/no.md does not exist"]
-    assert complaints(references.in_page, page, "[a](consistency.md#tea)") == ["docs/consistency.md has no heading #tea"]
+    assert complaints(references.in_page, page, "[a](no.md)") == ["docs/internals/no.md does not exist"]
+    assert complaints(references.in_page, page, "[a](consistency.md#tea)") == ["docs/internals/consistency.md has no heading #tea"]
     assert complaints(references.in_page, page, "`raft/process/shell.cc:noSuchName`") == ["raft/process/shell.cc has no noSuchName"]
     assert complaints(references.in_page, page, "`raft/no.cc`") == ["raft/no.cc does not exist"]
-    assert complaints(references.in_source, '// as docs/consistency.md,\n// "Time" says') == []
+    assert complaints(references.in_source, '// as docs/internals/consistency.md,\n// "Time" says') == []
     assert complaints(references.in_source, "// see metadata.md") == ["metadata.md does not exist"]
-    assert complaints(references.in_source, '// docs/consistency.md, "Tea"') == ['docs/consistency.md has no heading "Tea"']
+    assert complaints(references.in_source, '// docs/internals/consistency.md, "Tea"') == ['docs/internals/consistency.md has no heading "Tea"']
 
 
 @promise

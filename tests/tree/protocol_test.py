@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""docs/protocol.md is what the declarations say."""
+"""docs/reference/protocol.md is what the declarations say."""
 import os, sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -9,8 +9,8 @@ from harness import BUILD, ROOT, main, promise, run
 @promise
 def the_protocol_page_is_current():
     made = run(os.path.join(BUILD, "tests/protocol")).stdout.decode()
-    kept = open(os.path.join(ROOT, "docs/protocol.md")).read()
-    assert made == kept, "docs/protocol.md is old: run `make protocol`"
+    kept = open(os.path.join(ROOT, "docs/reference/protocol.md")).read()
+    assert made == kept, "docs/reference/protocol.md is old: run `make protocol`"
 
 
 main()

@@ -1,4 +1,4 @@
-# Alert rules for Prometheus (docs/operations.md, "Monitoring"). `skua status` says what to do about each.
+# Alert rules for Prometheus (docs/operating/operations.md, "Monitoring"). `skua status` says what to do about each.
 groups:
   - name: skua
     rules:

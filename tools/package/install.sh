@@ -33,4 +33,7 @@ install -m 644 "$here"/tools/monitoring/* "$to/share/skua/monitoring/"
 install -m 644 "$made"/*.1 "$to/share/man/man1/"
 install -m 644 "$made"/*.8 "$to/share/man/man8/"
 install -m 644 "$made/completion" "$to/share/bash-completion/completions/skua"
-install -m 644 "$here"/README.md "$here"/LICENSE "$here"/docs/*.md "$to/share/doc/skua/"
+# The manual keeps its folders, so that its links work.
+(cd "$here" && find README.md LICENSE docs -type f) | while read -r page; do
+    install -D -m 644 "$here/$page" "$to/share/doc/skua/$page"
+done

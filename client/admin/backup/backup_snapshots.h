@@ -1,5 +1,5 @@
-// Snapshots that keep the files of a backup (docs/recovery.md): without them, the blocks of a file that is edited or purged after
-// the backup are erased. Each names its backup's folder and file, and stays until that file is gone.
+// Snapshots that keep the files of a backup (docs/operating/recovery.md): without them, the blocks of a file that is edited or
+// purged after the backup are erased. Each names its backup's folder and file, and stays until that file is gone.
 #pragma once
 
 #include "client/client.h"

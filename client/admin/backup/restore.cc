@@ -60,7 +60,7 @@ Task<Result<u32>> look(Client& client, u64 backup) {
         if (!r.unused && r.restoring != backup && r.confirmed)
             co_return Error(Code::Exists, groupName(group) +
                                               " has metadata already: a backup is restored into empty metadata servers only "
-                                              "(docs/recovery.md, Restore a backup)");
+                                              "(docs/operating/recovery.md, Restore a backup)");
         level = std::min(level, r.level);
     }
     co_return level;

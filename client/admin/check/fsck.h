@@ -1,4 +1,5 @@
-// fsck: checks the invariants of docs/consistency.md over all metadata, and whether files miss blocks, while clients work.
+// fsck: checks the invariants of docs/internals/consistency.md over all metadata, and whether files miss blocks, while clients
+// work.
 //
 // Every group checks its own rows; what crosses groups is joined here (fsck_join.h). What only seems wrong because things
 // change while they are looked at is looked at again, until it is gone or has stood for three looks.

@@ -1,5 +1,5 @@
 // FsckJoin: what crosses groups, for `skua admin fsck`: takes the facts of all shards (shard/check/invariants.h: a line each) and
-// says where they do not fit together (docs/consistency.md, "Invariants", 1 to 3):
+// says where they do not fit together (docs/internals/consistency.md, "Invariants", 1 to 3):
 //   every name's target is there; a directory has one name, in its parent; every way up ends at the root; links
 //   and pins are counted right; only the name of a volume crosses volumes.
 // It also gathers the locked names (8): whether their transactions have ended only the coordinator knows.

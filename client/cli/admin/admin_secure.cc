@@ -82,7 +82,7 @@ void addAdminSecure(Commands& all) {
                            return withKeyList(all.settings, [&](KeyWork& work) { return makeSecure(work, *dry_run); });
                        });
     f.flag("--dry-run", *dry_run, "Only list the clients that would be refused");
-    f.note("This cannot be undone. Clients of releases without named keys stop working. See docs/security.md.");
+    f.note("This cannot be undone. Clients of releases without named keys stop working. See docs/operating/security.md.");
 }
 
 } // namespace skua::cli

@@ -1,4 +1,4 @@
-// LocalCluster: the folder D of a cluster on this machine and its processes (docs/local-cluster.md).
+// LocalCluster: the folder D of a cluster on this machine and its processes (docs/using/local-cluster.md).
 //
 //   D/skua.conf   D/cluster.key   D/local.key   D/LOCK           D/run/NAME.pid, .addr, .cmd, .lock, .retired
 //   D/logs/NAME.log               D/NAME/ the data of a process

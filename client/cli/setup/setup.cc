@@ -312,7 +312,7 @@ void addSetup(Commands& all) {
     f.flag("--foreground", o->foreground, "Run the servers as children of this command, as in a container, until it is ended");
     f.note(
         "Every machine but the first needs skua.conf, cluster.key and client.key from the first one's /etc/skua. See "
-        "docs/deploy.md.");
+        "docs/operating/deploy.md.");
 }
 
 } // namespace skua::cli

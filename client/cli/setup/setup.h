@@ -1,4 +1,4 @@
-// `skua setup`: a cluster on several machines, one command on each (docs/deploy.md).
+// `skua setup`: a cluster on several machines, one command on each (docs/operating/deploy.md).
 //
 //   setup.cc      looks at the machine, and carries out       plan.h       decides what is to be done, purely
 //   services.h    starts servers                              server_env.h /etc/skua/server.env

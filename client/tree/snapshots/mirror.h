@@ -1,4 +1,4 @@
-// Mirror: keeps a volume of one cluster equal to the latest snapshot of a volume in another (docs/snapshots.md).
+// Mirror: keeps a volume of one cluster equal to the latest snapshot of a volume in another (docs/using/snapshots.md).
 //
 // It is an ordinary client of both. A round takes a snapshot of the source, copies what has changed (tree_sync.h), takes a
 // snapshot of the same name in the target, and deletes the previous pair. An interrupted round goes on with the same snapshot. If

@@ -1,4 +1,4 @@
-// Snapshots of volumes (docs/snapshots.md): taking, listing and deleting them. Paths reach into them through `.snapshots`.
+// Snapshots of volumes (docs/using/snapshots.md): taking, listing and deleting them. Paths reach into them through `.snapshots`.
 //
 // Errors name the volume. changes.h compares snapshots, restore.h goes back to one, and mirror.h copies them to another cluster.
 #pragma once

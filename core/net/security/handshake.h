@@ -1,4 +1,4 @@
-// The first frames of a connection (docs/architecture.md): nothing else is read before both sides have proven
+// The first frames of a connection (docs/internals/architecture.md): nothing else is read before both sides have proven
 // that they know the key. Four frames of fixed size:
 //
 //   client  Hello    128 bytes   who, and a nonce            server  Hello   128 bytes  who, nonce, proof

@@ -1,4 +1,5 @@
-// Keys (docs/architecture.md, "Keys and connections"): one secret per cluster, everything else derived from it by HKDF-SHA256.
+// Keys (docs/internals/architecture.md, "Keys and connections"): one secret per cluster, everything else derived from it by
+// HKDF-SHA256.
 //
 //   cluster.key   servers only    "cluster = <16 hex>", "key = <64 hex>"; mode 0600
 //   NAME.key      a client's      "name = N", "version = 1", "cluster = <16 hex>", "key = <64 hex>"; mode 0600

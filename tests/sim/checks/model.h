@@ -1,5 +1,5 @@
 // Model: what a plain file system answers, in the small steps in which SkuaFS makes an operation visible
-// (docs/consistency.md: a rename may show both names for a moment, never neither; a directory that is being removed is
+// (docs/internals/consistency.md: a rename may show both names for a moment, never neither; a directory that is being removed is
 // closed before its name goes). A Config is one way things may stand: the state, and how far each operation
 // that is under way has come. stepsOf() says what one of them may do next; more than one answer means that the
 // design leaves it open (a version whose retention may be over, a count that may lag).

@@ -1,4 +1,4 @@
-// Verify: what must hold when a run is over, looked up in the rows of all groups at once (docs/consistency.md,
+// Verify: what must hold when a run is over, looked up in the rows of all groups at once (docs/internals/consistency.md,
 // "Invariants"), and held against the arenas' checkers.
 #pragma once
 

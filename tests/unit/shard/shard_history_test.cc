@@ -1,5 +1,5 @@
 // Random histories over two shards, with lost messages and new leaders; then every invariant that two
-// shards together must keep (docs/consistency.md, "Invariants", 1, 3 and 9), and in the end nothing is left behind.
+// shards together must keep (docs/internals/consistency.md, "Invariants", 1, 3 and 9), and in the end nothing is left behind.
 #include <sstream>
 #include <tuple>
 #include "tests/unit/support/shard_harness.h"
