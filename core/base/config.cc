@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <pwd.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cctype>
@@ -15,6 +14,7 @@
 #include <set>
 #include <sstream>
 #include "core/base/spelling.h"
+#include "core/base/text.h"
 #include "core/base/text_file.h"
 #include "core/base/values.h"
 
@@ -24,17 +24,7 @@ namespace {
 
 constexpr std::size_t kMaxFile = 1u << 20, kMostWarnings = 10, kLongestKeyShown = 60;
 
-std::string lower(std::string_view s) {
-    std::string out(s);
-    for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    return out;
-}
-
-std::string variableOf(const std::string& key) {
-    std::string variable = "SKUA_" + key;
-    for (char& c : variable) c = static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-    return variable;
-}
+std::string variableOf(const std::string& key) { return "SKUA_" + uppered(key); }
 
 // '#' starts a comment at the beginning of a line or after a space: paths may have one, and what is in quotes.
 std::string_view withoutComment(std::string_view line) {
@@ -51,11 +41,6 @@ std::vector<std::string> settingNames() {
     return {"cluster", "registry", "key", "cluster_key", "reservation", "disks", "shards", "replicas", "block_cache", "loops"};
 }
 
-bool exists(const std::string& path) {
-    struct stat st;
-    return ::stat(path.c_str(), &st) == 0;
-}
-
 } // namespace
 
 Result<Config> Config::parse(std::string_view text, const std::string& name) {
@@ -64,20 +49,18 @@ Result<Config> Config::parse(std::string_view text, const std::string& name) {
     if (text.size() > kMaxFile) return Error(Code::TooLarge, name + ": this is not a configuration file");
     const auto plain = plainText(text);
     if (!plain) return Error(Code::Invalid, name + ": this is not a configuration file, " + plain.error().detail);
-    text = *plain;
-    for (std::size_t line = 1; !text.empty(); line++) {
-        const auto end = text.find('\n');
-        auto one = text.substr(0, end);
-        text.remove_prefix(end == text.npos ? text.size() : end + 1);
+    std::size_t line = 0;
+    for (std::string_view one : splitAt(*plain, '\n')) {
+        line++;
         one = trimmed(withoutComment(one));
         if (one.empty()) continue;
         const auto equals = one.find('=');
         const auto key = trimmed(one.substr(0, equals));
         if (equals == one.npos || key.empty())
             return Error(Code::Invalid, name + " line " + std::to_string(line) + ": expected `key = value`");
-        if (!c.values_.emplace(lower(key), unquoted(trimmed(one.substr(equals + 1)))).second)
+        if (!c.values_.emplace(lowered(key), unquoted(trimmed(one.substr(equals + 1)))).second)
             return Error(Code::Invalid, name + " line " + std::to_string(line) + ": " + std::string(key) + " is given twice");
-        c.lines_[lower(key)] = line;
+        c.lines_[lowered(key)] = line;
     }
     return c;
 }
@@ -153,7 +136,7 @@ Result<Config> Config::find(const std::string& from_flag) {
                                   defaultClusterFolder() + "/skua.conf"};
     const bool in_mount = hereIsSkuaMount();
     for (const auto& place : places)
-        if (!(in_mount && place == places[0]) && exists(place)) return loadSettings(place);
+        if (!(in_mount && place == places[0]) && ::access(place.c_str(), F_OK) == 0) return loadSettings(place);
     return Config();
 }
 
@@ -239,29 +222,17 @@ std::string Config::text() const {
 
 std::vector<std::string> splitList(std::string_view text) {
     std::vector<std::string> out;
-    while (!text.empty()) {
-        const auto comma = text.find(',');
-        if (const auto one = trimmed(text.substr(0, comma)); !one.empty()) out.emplace_back(one);
-        text.remove_prefix(comma == text.npos ? text.size() : comma + 1);
-    }
+    for (const std::string_view part : splitAt(text, ','))
+        if (const auto one = trimmed(part); !one.empty()) out.emplace_back(one);
     return out;
 }
 
-std::string toHex(u64 value) {
-    char out[17];
-    std::snprintf(out, sizeof out, "%016llx", static_cast<unsigned long long>(value));
-    return out;
-}
+std::string toHex(u64 value) { return fmt::format("{:016x}", value); }
 
 Result<u64> fromHex(std::string_view text) {
-    u64 value = 0;
-    if (text.size() != 16) return Error(Code::Invalid, "expected 16 hex digits");
-    for (char c : text) {
-        const char l = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-        if (!std::isxdigit(static_cast<unsigned char>(c))) return Error(Code::Invalid, "expected 16 hex digits");
-        value = value << 4 | static_cast<u64>(l <= '9' ? l - '0' : l - 'a' + 10);
-    }
-    return value;
+    const auto value = fromDigits(text, 16);
+    if (!value || text.size() != 16) return Error(Code::Invalid, "expected 16 hex digits");
+    return *value;
 }
 
 std::string homeFolder() {

@@ -1,18 +1,18 @@
 #include "core/base/folder_format.h"
 
 #include <fmt/format.h>
-#include <charconv>
+#include "core/base/text.h"
 #include "core/base/version.h"
 
 namespace skua {
 
 Result<u32> folderFormat(const std::string& folder, const std::string& text) {
-    u32 format = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), format);
-    if (error != std::errc{} || end != text.data() + text.size())
+    const auto number = fromDigits(text);
+    if (!number || *number > ~u32{0})
         return Error(
             Code::Corrupt,
             fmt::format("{}: the file FORMAT is damaged: it has \"{}\" instead of a number; check the disk", folder, text));
+    const auto format = static_cast<u32>(*number);
     if (format >= kOldestLevel && format <= kLevel) return format;
     return Error(
         Code::Invalid,

@@ -1,6 +1,6 @@
 #include "core/base/man.h"
 
-#include <cctype>
+#include "core/base/text.h"
 #include "core/base/version.h"
 
 namespace skua {
@@ -45,9 +45,7 @@ std::string roff(const std::string& text) {
 }
 
 std::string manHeader(const ManPage& page) {
-    std::string upper;
-    for (char c : page.title) upper += static_cast<char>(std::toupper(static_cast<unsigned char>(c)));
-    return ".TH " + upper + " " + std::to_string(page.section) + " \"\" \"SkuaFS " + kRelease + "\"\n.SH NAME\n" +
+    return ".TH " + uppered(page.title) + " " + std::to_string(page.section) + " \"\" \"SkuaFS " + kRelease + "\"\n.SH NAME\n" +
            roff(page.title + " - " + page.help) + "\n";
 }
 

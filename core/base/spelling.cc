@@ -1,7 +1,7 @@
 #include "core/base/spelling.h"
 
 #include <algorithm>
-#include <cctype>
+#include "core/base/text.h"
 
 namespace skua {
 
@@ -28,8 +28,8 @@ std::size_t lettersApart(const std::string& a, const std::string& b) {
 
 std::string nearestName(std::string_view word, const std::vector<std::string>& known) {
     if (word.size() >= kLongestWord) return {};
-    std::string typed(word), near;
-    for (char& c : typed) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    const std::string typed = lowered(word);
+    std::string near;
     std::size_t least = typed.size() <= 3 ? 2 : 3; // this far is too far
     for (const std::string& name : known) {
         if (name == typed) return name;

@@ -5,6 +5,7 @@
 #include <cctype>
 #include <charconv>
 #include <optional>
+#include "core/base/text.h"
 #include "core/base/text_file.h"
 
 namespace skua {
@@ -52,12 +53,6 @@ struct Product {
 };
 
 bool decimalDigit(char c) { return c >= '0' && c <= '9'; }
-
-std::string lowered(std::string_view text) {
-    std::string out(text);
-    for (char& c : out) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
-    return out;
-}
 
 Error badValue(std::string_view text, std::string_view why) {
     return Error(Code::Invalid,

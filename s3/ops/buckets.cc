@@ -34,7 +34,7 @@ Task<Outcome<std::map<std::string, Wall>>> firstBuckets(Tree& tree, std::string 
 
 Answer listBuckets(Call& call) {
     const Pairs& query = call.request.query;
-    const u64 most = query.has("max-buckets") ? numberOf(query.get("max-buckets")).value_or(0) : kMostBucketsInPage;
+    const u64 most = query.has("max-buckets") ? fromDigits(query.get("max-buckets")).value_or(0) : kMostBucketsInPage;
     const auto after = fromBase64(query.get("continuation-token"));
     if (most < 1 || most > kMostBucketsInPage) co_return Fault(Why::InvalidArgument, "max-buckets must be 1 to 10000.");
     if (!after) co_return Fault(Why::InvalidArgument, "The continuation token is not valid.");

@@ -39,7 +39,7 @@ struct Report {
 // With the elements that all three have.
 Task<Outcome<Report>> reportOf(Call& call, std::string_view root, std::string after) {
     const Pairs& query = call.request.query;
-    const auto most = query.has("max-keys") ? numberOf(query.get("max-keys")) : kMostKeysInPage;
+    const auto most = query.has("max-keys") ? fromDigits(query.get("max-keys")) : kMostKeysInPage;
     if (!most) co_return Fault(Why::InvalidArgument, "max-keys must be a number that is not negative.");
     if (query.find("encoding-type").value_or("url") != "url")
         co_return Fault(Why::InvalidArgument, "The only encoding-type is url.");

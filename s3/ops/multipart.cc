@@ -11,7 +11,7 @@ namespace {
 constexpr int kMostRounds = 16; // in which a page of uploads asks all shards
 
 Outcome<u32> countIn(const Pairs& query, const std::string& name, u32 usual, u32 most) {
-    const auto count = query.has(name) ? numberOf(query.get(name)) : usual;
+    const auto count = query.has(name) ? fromDigits(query.get(name)) : usual;
     if (!count) return Fault(Why::InvalidArgument, name + " must be a number that is not negative.");
     return static_cast<u32>(std::min<u64>(*count, most));
 }

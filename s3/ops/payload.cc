@@ -61,7 +61,7 @@ Outcome<std::optional<u64>> Payload::begin(u64 most, const Fault& too_long) {
     TRY(decoder_, ChunkDecoder::of(request, call_.chain));
     if (!decoder_ && (request.headers.has("x-amz-trailer") || request.headers.has("x-amz-decoded-content-length")))
         return Fault(Why::InvalidRequest, "An aws-chunked body needs a header x-amz-content-sha256 that begins with STREAMING-.");
-    length_ = decoder_ ? numberOf(request.headers.get("x-amz-decoded-content-length")) : request.length;
+    length_ = decoder_ ? fromDigits(request.headers.get("x-amz-decoded-content-length")) : request.length;
     if (length_.value_or(0) > most) return too_long;
     most_ = length_.value_or(request.hasBody() ? most : 0);
     tooLong_ = length_ ? wrongLength() : too_long;

@@ -117,7 +117,7 @@ Outcome<Range> rangeToCopy(const Request& request, u64 size) {
     const auto header = request.headers.find("x-amz-copy-source-range");
     if (!header) return Range{0, size};
     const auto ends = splitAt(header->starts_with("bytes=") ? std::string_view(*header).substr(6) : "", '-');
-    const auto first = numberOf(ends.front()), last = numberOf(ends.back());
+    const auto first = fromDigits(ends.front()), last = fromDigits(ends.back());
     if (ends.size() != 2 || !first || !last || *first > *last)
         return Fault(Why::InvalidArgument, "x-amz-copy-source-range must be bytes=FIRST-LAST.");
     if (*last >= size) return Fault(Why::InvalidRange, "The range ends after the source's " + std::to_string(size) + " bytes.");
@@ -144,7 +144,7 @@ Outcome<NewObject> newObjectOf(const std::string& bucket, const std::string& key
 }
 
 Outcome<u32> partNumberOf(const Request& request) {
-    const u64 number = numberOf(request.query.get("partNumber")).value_or(0);
+    const u64 number = fromDigits(request.query.get("partNumber")).value_or(0);
     if (number < 1 || number > client::kMostParts) return Fault(Why::InvalidArgument, "partNumber must be 1 to 10000.");
     return static_cast<u32>(number);
 }

@@ -118,10 +118,10 @@ std::string joinedCrc(Algorithm algorithm, std::string_view first, std::string_v
             if (a & bit) product ^= b;
         return product;
     };
-    u64 crc = numberOf(hexOf(first), 16).value_or(0);
+    u64 crc = fromDigits(hexOf(first), 16).value_or(0);
     for (u64 power = one >> 8; second_bytes != 0; second_bytes >>= 1, power = times(power, power))
         if (second_bytes & 1) crc = times(crc, power);
-    return bytesOfCrc(crc ^ numberOf(hexOf(second), 16).value_or(0), bytes);
+    return bytesOfCrc(crc ^ fromDigits(hexOf(second), 16).value_or(0), bytes);
 }
 
 std::string Checksum::text() const { return base64Of(digest) + (parts == 0 ? "" : "-" + std::to_string(parts)); }
@@ -175,7 +175,7 @@ Outcome<Claimed> claimedBy(const Request& request, bool with_checksum) {
             return Fault(Why::InvalidArgument,
                          "x-amz-content-sha256 must be UNSIGNED-PAYLOAD, STREAMING-..., or a SHA-256 in hex.");
         for (std::size_t at = 0; at < sha256.size(); at += 2)
-            claimed.sha256 += static_cast<char>(numberOf(sha256.substr(at, 2), 16).value_or(0));
+            claimed.sha256 += static_cast<char>(fromDigits(sha256.substr(at, 2), 16).value_or(0));
     }
     if (with_checksum) { TRY(claimed.checksum, checksumIn(request.headers)); }
     return claimed;

@@ -60,7 +60,7 @@ Outcome<> ChunkDecoder::takeLine(std::string_view line) {
     }
     constexpr std::string_view kMark = ";chunk-signature=";
     const std::size_t mark = line.find(kMark);
-    const auto size = numberOf(line.substr(0, mark), 16);
+    const auto size = fromDigits(line.substr(0, mark), 16);
     if (!size) return badChunks();
     signature_ = mark == line.npos ? "" : line.substr(mark + kMark.size());
     left_ = *size;

@@ -33,7 +33,7 @@ Outcome<std::optional<Range>> rangeOf(const Pairs& headers, u64 size, const Vali
         return whole;
     const auto ends = splitAt(std::string_view(header).substr(6), '-');
     if (ends.size() != 2) return whole;
-    const auto first = numberOf(ends[0]), last = ends[1].empty() ? ~u64{0} : numberOf(ends[1]);
+    const auto first = fromDigits(ends[0]), last = ends[1].empty() ? ~u64{0} : fromDigits(ends[1]);
     const bool suffix = ends[0].empty() && !ends[1].empty();
     if (!last || (!suffix && (!first || *first > *last))) return whole;
     const u64 offset = suffix ? size - std::min(size, *last) : *first;

@@ -18,7 +18,7 @@ Outcome<> checkRule(const Pairs& rule) {
     if (!rule.has("AllowedOrigin") || !rule.has("AllowedMethod"))
         return malformedXml("each CORSRule needs an AllowedOrigin and an AllowedMethod");
     for (const auto& [name, value] : rule) {
-        if (!names.contains(name) || (name == "MaxAgeSeconds" && !numberOf(value)))
+        if (!names.contains(name) || (name == "MaxAgeSeconds" && !fromDigits(value)))
             return malformedXml("a CORSRule has an unknown element, or a malformed one");
         if (name == "AllowedMethod" && !methods.contains(value))
             return Fault(Why::InvalidRequest, "An AllowedMethod is GET, PUT, POST, DELETE or HEAD.");

@@ -120,7 +120,7 @@ std::optional<Seal> Seal::parse(std::string_view text) {
     if (words.size() < 3) return seal;
     const auto halves = splitAt(words[2], '-');
     seal.checksum = Checksum::parse(words[1], halves[0]);
-    if (seal.checksum && halves.size() > 1) seal.checksum->parts = numberOf(halves[1]).value_or(1);
+    if (seal.checksum && halves.size() > 1) seal.checksum->parts = fromDigits(halves[1]).value_or(1);
     return seal;
 }
 

@@ -69,7 +69,7 @@ struct PolicyCheck {
         if (kind == "content-length-range") {
             const auto number = [](const nlohmann::json& one) -> std::optional<u64> {
                 if (one.is_number_unsigned()) return one.get<u64>();
-                return one.is_string() ? numberOf(one.get<std::string>()) : std::nullopt;
+                return one.is_string() ? fromDigits(one.get<std::string>()) : std::nullopt;
             };
             const auto least = number(condition[1]), most = number(condition[2]);
             if (!least || !most) return badPolicy("content-length-range needs two numbers");

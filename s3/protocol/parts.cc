@@ -13,7 +13,7 @@ Fault invalidPart(u64 number) {
 }
 
 Outcome<NamedPart> namedPartOf(const Element& element) {
-    const auto number = numberOf(withoutBlanks(element.textOf("PartNumber")));
+    const auto number = fromDigits(withoutBlanks(element.textOf("PartNumber")));
     if (element.name != "Part" || !number || !element.child("ETag"))
         return malformedXml("each Part needs a PartNumber and an ETag");
     NamedPart part{*number, lowered(withoutBlanks(element.textOf("ETag"))), {}};
@@ -59,7 +59,7 @@ std::string etagOfParts(const std::vector<NamedPart>& named) {
     std::string digests;
     for (const NamedPart& part : named)
         for (std::size_t at = 0; at < part.etag.size(); at += 2)
-            digests += static_cast<char>(numberOf(part.etag.substr(at, 2), 16).value_or(0));
+            digests += static_cast<char>(fromDigits(part.etag.substr(at, 2), 16).value_or(0));
     return fmt::format("\"{}-{}\"", hexOf(digestOf(Algorithm::kMd5, digests)), named.size());
 }
 
@@ -88,7 +88,7 @@ Outcome<Seal> sealOfParts(const std::vector<NamedPart>& named, const std::vector
 }
 
 Outcome<> checkWhole(const Pairs& headers, const Seal& seal, std::optional<u64> size) {
-    if (const auto claimed = headers.find("x-amz-mp-object-size"); claimed && size && numberOf(*claimed) != size)
+    if (const auto claimed = headers.find("x-amz-mp-object-size"); claimed && size && fromDigits(*claimed) != size)
         return Fault(Why::InvalidRequest,
                      fmt::format("The parts have {} bytes, but x-amz-mp-object-size says otherwise.", *size));
     if (const auto type = headers.find("x-amz-checksum-type"); type && seal.checksum && *type != seal.checksum->type())

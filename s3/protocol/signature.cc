@@ -147,7 +147,7 @@ Outcome<Signature> Signature::inHeader(const Request& request, u64 now) {
 Outcome<Signature> Signature::inUrl(const Request& request, u64 now) {
     const Pairs& query = request.query;
     const auto time = fromAmzDate(query.get("X-Amz-Date"));
-    const auto life = numberOf(query.get("X-Amz-Expires"));
+    const auto life = fromDigits(query.get("X-Amz-Expires"));
     if (query.get("X-Amz-Algorithm") != kVersion4 || !time || !life || *life > kLongestUrlSeconds)
         return Fault(
             Why::AuthorizationQueryParametersError,
@@ -165,7 +165,7 @@ Outcome<Signature> Signature::inUrl(const Request& request, u64 now) {
 
 Outcome<Signature> Signature::ofVersion2(const Request& request, u64 now) {
     const std::string expires = request.query.get("Expires");
-    if (numberOf(expires).value_or(0) <= now) return expiredUrl();
+    if (fromDigits(expires).value_or(0) <= now) return expiredUrl();
     std::string text = fmt::format("{}\n{}\n{}\n{}\n", request.method, request.headers.get("content-md5"),
                                    request.headers.get("content-type"), expires);
     for (const auto& [name, value] : joinedHeaders(request.headers))

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 #include <openssl/evp.h>
 #include <algorithm>
-#include <charconv>
 #include <ctime>
 
 namespace skua::s3 {
@@ -49,7 +48,7 @@ std::optional<std::string> percentDecoded(std::string_view text) {
             out += text[at];
             continue;
         }
-        const auto byte = at + 2 < text.size() ? numberOf(text.substr(at + 1, 2), 16) : std::nullopt;
+        const auto byte = at + 2 < text.size() ? fromDigits(text.substr(at + 1, 2), 16) : std::nullopt;
         if (!byte) return std::nullopt;
         out += static_cast<char>(*byte);
         at += 2;
@@ -76,24 +75,9 @@ std::string hexOf(std::string_view bytes) {
     return fmt::format("{:02x}", fmt::join(bytesOf(bytes), bytesOf(bytes) + bytes.size(), ""));
 }
 
-std::string lowered(std::string_view text) {
-    std::string out(text);
-    for (char& c : out)
-        if (c >= 'A' && c <= 'Z') c |= 0x20;
-    return out;
-}
-
 std::string_view withoutBlanks(std::string_view text) {
     const std::size_t first = text.find_first_not_of(" \t");
     return first == text.npos ? std::string_view("") : text.substr(first, text.find_last_not_of(" \t") - first + 1);
-}
-
-std::vector<std::string_view> splitAt(std::string_view text, char separator) {
-    std::vector<std::string_view> parts;
-    for (std::size_t end; (end = text.find(separator)) != text.npos; text.remove_prefix(end + 1))
-        parts.push_back(text.substr(0, end));
-    parts.push_back(text);
-    return parts;
 }
 
 bool isUtf8(std::string_view text) {
@@ -111,13 +95,6 @@ bool isUtf8(std::string_view text) {
         if (c < kLeast[more] || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff)) return false;
     }
     return true;
-}
-
-std::optional<u64> numberOf(std::string_view text, int base) {
-    u64 number = 0;
-    const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number, base);
-    if (error != std::errc() || end != text.data() + text.size()) return std::nullopt;
-    return number;
 }
 
 std::string httpDate(u64 seconds) { return dateAs(seconds, "%a, %d %b %Y %H:%M:%S GMT"); }

@@ -1,11 +1,10 @@
-// The encodings of HTTP and S3: percent, base64, hex, numbers and dates. Pure. An empty optional means malformed text.
+// The encodings of HTTP and S3: percent, base64, hex and dates. Pure. An empty optional means malformed text.
 #pragma once
 
 #include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
-#include "core/base/types.h"
+#include "core/base/text.h"
 
 namespace skua::s3 {
 
@@ -16,13 +15,8 @@ std::string base64Of(std::string_view bytes);
 std::optional<std::string> fromBase64(std::string_view text);
 std::string hexOf(std::string_view bytes);
 
-std::string lowered(std::string_view text);
 std::string_view withoutBlanks(std::string_view text); // at both ends
-// Empty parts stay, so there is always at least one.
-std::vector<std::string_view> splitAt(std::string_view text, char separator);
 bool isUtf8(std::string_view text);
-// Only digits.
-std::optional<u64> numberOf(std::string_view text, int base = 10);
 
 // Times are seconds since 1970.
 std::string httpDate(u64 seconds); // Sun, 06 Nov 1994 08:49:37 GMT

@@ -30,7 +30,7 @@ bool hasNul(std::string_view text) {
         const bool hex = text.substr(at).starts_with('x');
         const std::size_t end = text.find_first_not_of("0123456789abcdefABCDEF", at + hex);
         if (end == text.npos || text[end] != ';') continue;
-        const u64 character = numberOf(text.substr(at + hex, end - at - hex), hex ? 16 : 10).value_or(0);
+        const u64 character = fromDigits(text.substr(at + hex, end - at - hex), hex ? 16 : 10).value_or(0);
         if (character == 0 || character > 0x10ffff) return true;
     }
     return text.contains('\0');

@@ -87,7 +87,7 @@ std::string idOf(const UploadName& name) { return fmt::format("{:016x}{:016x}", 
 
 std::optional<UploadName> uploadNamed(std::string bucket, std::string key, std::string_view id) {
     if (id.size() != 32) return std::nullopt;
-    const auto begun = numberOf(id.substr(0, 16), 16), content = numberOf(id.substr(16), 16);
+    const auto begun = fromDigits(id.substr(0, 16), 16), content = fromDigits(id.substr(16), 16);
     if (!begun || !content) return std::nullopt;
     return UploadName{std::move(bucket), std::move(key), {*begun}, {*content}};
 }

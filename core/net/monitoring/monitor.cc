@@ -1,9 +1,9 @@
 #include "core/net/monitoring/monitor.h"
 
 #include <fmt/format.h>
-#include <charconv>
 #include <set>
 #include "core/base/descriptors.h"
+#include "core/base/text.h"
 #include "core/net/monitoring/http_server.h"
 
 namespace skua::net {
@@ -64,13 +64,8 @@ void Monitor::stop() { http_.reset(); }
 Result<> Monitor::start(const std::string& address) {
     const auto colon = address.rfind(':');
     const std::string host = address.substr(0, colon);
-    int port = -1;
-    if (colon != address.npos) {
-        const char* end = address.data() + address.size();
-        const auto [at, error] = std::from_chars(address.data() + colon + 1, end, port);
-        if (error != std::errc() || at != end) port = -1;
-    }
-    if (host.empty() || port < 0 || port > 65'535)
+    const auto port = colon == address.npos ? std::nullopt : fromDigits(address.substr(colon + 1));
+    if (host.empty() || !port || *port > 65'535)
         return Error(Code::Invalid, fmt::format("--monitor {}: this is not HOST:PORT, as 127.0.0.1:9711", address));
     HttpServer::Routes routes;
     routes["/metrics"].answer = [this] {
@@ -86,7 +81,7 @@ Result<> Monitor::start(const std::string& address) {
     for (const Page& page : pages())
         routes[page.path] = {[page, headers] { return HttpAnswer{200, page.type, page.body(), headers}; }, true};
     const std::string plain = host.starts_with('[') && host.ends_with(']') ? host.substr(1, host.size() - 2) : host;
-    http_ = HttpServer::start(plain, static_cast<u16>(port), std::move(routes));
+    http_ = HttpServer::start(plain, static_cast<u16>(*port), std::move(routes));
     if (!http_)
         return Error(Code::Unavailable, fmt::format("--monitor {}: the address is in use, or not one of this machine", address));
     address_ = fmt::format("{}:{}", host, http_->port());

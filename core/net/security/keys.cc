@@ -14,6 +14,7 @@
 #include "core/base/config.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
+#include "core/base/text.h"
 #include "core/base/text_file.h"
 #include "core/base/values.h"
 
@@ -39,10 +40,10 @@ Result<MacKey> keyFrom(Values& values, const std::string& name, const std::strin
     const std::string_view text = values[name];
     MacKey key;
     if (text.size() != 64) return wrong;
-    for (std::size_t i = 0; i < 4; i++) {
-        const auto part = fromHex(text.substr(i * 16, 16));
-        if (!part) return wrong;
-        for (std::size_t b = 0; b < 8; b++) key[i * 8 + b] = static_cast<u8>(*part >> (56 - 8 * b));
+    for (std::size_t i = 0; i < key.size(); i++) {
+        const auto byte = fromDigits(text.substr(2 * i, 2), 16);
+        if (!byte) return wrong;
+        key[i] = static_cast<u8>(*byte);
     }
     return key;
 }
@@ -67,16 +68,15 @@ Result<Values> readSecret(const std::string& path) {
     Values values;
     const auto plain = plainText({text, static_cast<std::size_t>(n)});
     if (!plain) return Error(Code::Invalid, path + ": this is not a key file, " + plain.error().detail);
-    std::string_view rest = *plain;
-    for (u32 number = 1; !rest.empty(); number++) {
-        const auto end = rest.find('\n');
-        const auto line = trimmed(rest.substr(0, end));
-        rest.remove_prefix(end == rest.npos ? rest.size() : end + 1);
+    u32 number = 0;
+    for (std::string_view line : splitAt(*plain, '\n')) {
+        number++;
+        line = trimmed(line);
         if (line.empty() || line[0] == '#') continue;
         const auto equals = line.find('=');
         const std::string name(equals == line.npos ? "" : trimmed(line.substr(0, equals)));
         if (std::ranges::count(kNames, name) != 0) values[name] = unquoted(trimmed(line.substr(equals + 1)));
-        else if (line.size() >= 3 && strncasecmp(line.data(), "tls", 3) == 0) // This mistake would leave the traffic in clear.
+        else if (lowered(line.substr(0, 3)) == "tls") // This mistake would leave the traffic in clear.
             return Error(Code::Invalid, path + ": the line about TLS must be `tls = yes` or `tls = no`");
         else if (!Config::isSetting(name)) // The file may be a skua.conf, too.
             std::fprintf(stderr, "%s: warning: %s: line %u is unknown, and ignored\n", program_invocation_short_name,
@@ -261,10 +261,9 @@ Result<Credentials> Credentials::loadClient(const std::string& path) {
         return Error(Code::Invalid,
                      path + " is the cluster's key, which is only for servers; use a client's key, such as local.key");
     if (!goodName(c.name)) return Error(Code::Invalid, path + ": `name` must be 1 to 31 characters without spaces or slashes");
-    const std::string& version = values["version"];
-    if (version.empty() || version.size() > 9 || version.find_first_not_of("0123456789") != version.npos)
-        return Error(Code::Invalid, path + ": `version` must be a number");
-    c.version = static_cast<u32>(std::stoul(version));
+    const auto version = fromDigits(values["version"]);
+    if (!version || values["version"].size() > 9) return Error(Code::Invalid, path + ": `version` must be a number");
+    c.version = static_cast<u32>(*version);
     TRY(c.cluster, clusterFrom(values["cluster"], path));
     TRY(c.key, keyFrom(values, "key", path));
     TRY(c.generation, generationFrom(values, path));

@@ -4,6 +4,7 @@
 #include <netdb.h>
 #include <algorithm>
 #include <cstring>
+#include "core/base/text.h"
 
 namespace skua::net {
 
@@ -23,9 +24,8 @@ Result<HostPort> split(const Address& address) {
     HostPort out{t.substr(0, colon), t.substr(colon + 1)};
     if (out.host.front() == '[' && out.host.back() == ']') out.host = out.host.substr(1, out.host.size() - 2);
     else if (out.host.find(':') != t.npos) return bad;
-    if (out.port.empty() || out.port.size() > 5 || out.port.find_first_not_of("0123456789") != t.npos ||
-        std::stoul(out.port) > 65'535)
-        return bad;
+    const auto port = fromDigits(out.port);
+    if (!port || *port > 65'535 || out.port.size() > 5) return bad;
     return out;
 }
 
