@@ -1,51 +1,38 @@
 #include "core/base/errors.h"
 
+#include <algorithm>
 #include <cerrno>
 
 namespace skua {
 
-std::string_view name(Code code) {
-    switch (code) {
-        case Code::Ok: return "Ok";
-#define X(number, name, errnum, text) \
-    case Code::name: return #name;
-            SKUA_ERRORS(X)
+namespace {
+
+struct CodeRow {
+    Code code;
+    int errnum;
+    std::string_view name, text;
+};
+constexpr CodeRow kCodeRows[] = {{Code::Ok, 0, "Ok", "ok"},
+#define X(number, name, errnum, text) {Code::name, errnum, #name, text},
+                                 SKUA_ERRORS(X)
 #undef X
-    }
-    return "Unknown";
+};
+
+CodeRow rowOfCode(Code code) {
+    const CodeRow* row = std::ranges::find(kCodeRows, code, &CodeRow::code);
+    return row == std::end(kCodeRows) ? CodeRow{code, EIO, "Unknown", "unknown error"} : *row;
 }
 
-std::string_view text(Code code) {
-    switch (code) {
-        case Code::Ok: return "ok";
-#define X(number, name, errnum, text) \
-    case Code::name: return text;
-            SKUA_ERRORS(X)
-#undef X
-    }
-    return "unknown error";
-}
+} // namespace
 
-int toErrno(Code code) {
-    switch (code) {
-        case Code::Ok: return 0;
-#define X(number, name, errnum, text) \
-    case Code::name: return errnum;
-            SKUA_ERRORS(X)
-#undef X
-    }
-    return EIO;
-}
+std::string_view name(Code code) { return rowOfCode(code).name; }
+std::string_view text(Code code) { return rowOfCode(code).text; }
+int toErrno(Code code) { return rowOfCode(code).errnum; }
 
+// The first code with this number. Several codes have EIO, and Io is the most general one.
 Code fromErrno(int errnum) {
-    if (errnum == 0) return Code::Ok;
-    if (errnum == EAGAIN) return Code::Busy;
-    if (errnum == EIO) return Code::Io;
-#define X(number, name, value, text) \
-    if (errnum == value) return Code::name;
-    SKUA_ERRORS(X)
-#undef X
-    return Code::Io;
+    const CodeRow* row = std::ranges::find(kCodeRows, errnum, &CodeRow::errnum);
+    return row == std::end(kCodeRows) || errnum == EIO ? Code::Io : row->code;
 }
 
 Error::Error(Code c, std::string_view d) : code(c), detail(d.substr(0, kMaxDetail)) {}
