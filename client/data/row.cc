@@ -190,7 +190,6 @@ bool markLate(RowJob& job) {
     for (u32 i = 0; i < job.blocks(); i++) {
         if (!(job.running() & ~job.late & 1ull << i) || !isLate(job, i)) continue;
         job.late |= 1ull << i;
-        job.client.services.stats.hedges++;
         return true;
     }
     return false;

@@ -240,7 +240,6 @@ void startAttempt(SpanJob& job, u32 index, BlockServiceId disk) {
     attempt->service = disk;
     attempt->incarnation = service ? service->incarnation : Incarnation{};
     attempt->id = job.id.block(job.content);
-    job.client.services.stats.rewritten += !block.attempts.empty();
     block.attempts.push_back(attempt);
     job.client.services.background().spawn(runAttempt(job.shared_from_this(), index, attempt));
 }

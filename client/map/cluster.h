@@ -38,7 +38,6 @@ struct Service {
 class Cluster final : public net::GroupDirectory {
 public:
     Cluster(Clock& clock, net::Transport& transport, std::vector<std::string> registry, Random random);
-    ~Cluster() override = default;
 
     void start();
     void stop();      // ends the tasks soon

@@ -50,7 +50,6 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
         message.payload = payload;
         const Monotonic sent = clock_.now();
         if (sent.value >= end) co_return Error(Code::Busy, "block service " + std::to_string(id.value) + " stayed too busy");
-        stats.calls++;
         Task<Result<net::Message>> asking = transfer ? transfers_.call(*transfer, to, std::move(message), limit_ns)
                                                      : transport_.call(to, std::move(message), end - sent.value);
         auto answer = co_await std::move(asking);
@@ -412,7 +411,6 @@ void Services::reportBad(BlockServiceId service, const BlockId& block) {
     if (auto before = reported_.find(block); before != reported_.end() && now - before->second.value < kReportAgain) return;
     if (reported_.size() >= kReportedMost) reported_.clear();
     reported_[block] = clock_.now();
-    stats.bad_pages++;
     background_.spawn(report_(service, block));
 }
 

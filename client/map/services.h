@@ -128,7 +128,7 @@ public:
     Cluster& cluster() { return cluster_; }
 
     struct Stats {
-        u64 calls = 0, failures = 0, hedges = 0, degraded = 0, bad_pages = 0, rewritten = 0, left_out = 0;
+        u64 failures = 0, degraded = 0, left_out = 0;
     };
     Stats stats;
 

@@ -36,7 +36,6 @@ public:
     void shuffle(V& v) {
         for (std::size_t i = v.size(); i > 1; i--) std::swap(v[i - 1], v[below(i)]);
     }
-    using result_type = u64;
 
 private:
     u64 state_[4];

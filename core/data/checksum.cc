@@ -1,7 +1,6 @@
 #include "core/data/checksum.h"
 
 #include <xxhash.h>
-#include <array>
 #include "core/data/checksum_vector.h"
 
 namespace skua {
@@ -15,14 +14,6 @@ u64 plainSum(const void* bytes, std::size_t size) {
     if (widest) return widest(bytes, size);
 #endif
     return XXH3_64bits(bytes, size);
-}
-
-u64 zeroPageSum() {
-    static const u64 sum = [] {
-        const std::array<u8, kPage> zeros{};
-        return plainSum(zeros.data(), zeros.size());
-    }();
-    return sum;
 }
 
 BlockMix::BlockMix(const BlockId& id) {
@@ -44,14 +35,6 @@ std::size_t firstBadPage(const BlockId& id, u32 first, const u8* data, std::span
     for (std::size_t i = 0; i < sums.size(); i++)
         if (sums[i] != (plainSum(data + i * kPage, kPage) ^ mix(first + static_cast<u32>(i)))) return i;
     return sums.size();
-}
-
-void relabel(std::span<u64> sums, u32 first, const BlockId& from, const BlockId& to) {
-    const BlockMix old_mix(from), new_mix(to);
-    for (std::size_t i = 0; i < sums.size(); i++) {
-        const u32 page = first + static_cast<u32>(i);
-        sums[i] ^= old_mix(page) ^ new_mix(page);
-    }
 }
 
 void BlockSummer::add(u32 first, std::span<const u64> page_sums) {

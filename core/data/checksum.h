@@ -31,14 +31,11 @@ private:
 
 // XXH3-64 of any bytes, by the widest instructions of this processor.
 u64 plainSum(const void* bytes, std::size_t size);
-u64 zeroPageSum(); // plain sum of a page of zeros
 
 // Page sums of `sums.size()` pages at `data`; the first is page `first` of block `id`.
 void makePageSums(const BlockId& id, u32 first, const u8* data, std::span<u64> sums);
 // The first page that is not what its sum says, as an index into `sums`; sums.size() if all are right.
 std::size_t firstBadPage(const BlockId& id, u32 first, const u8* data, std::span<const u64> sums);
-// Page sums of the same bytes as another block's (written again elsewhere, or a copy of it).
-void relabel(std::span<u64> sums, u32 first, const BlockId& from, const BlockId& to);
 
 // Collects page sums, in any order of pages, and gives the block's sum.
 class BlockSummer {

@@ -51,8 +51,6 @@ Stripe stripeAt(const Geometry& g, u32 length, u32 span_offset) {
     return stripe(g, length, static_cast<u32>(span_offset / full(g)));
 }
 
-Stripe stripeAtBlockOffset(const Geometry& g, u32 length, u32 block_offset) { return stripe(g, length, block_offset / g.cell); }
-
 u32 blockLength(const Geometry& g, u32 length) { return static_cast<u32>(blockBytes(g, length)); }
 
 std::vector<Extent> extents(const Geometry& g, u32 span_length, u32 offset, u32 length) {

@@ -28,9 +28,8 @@ struct Stripe {
 
 u32 stripes(const Geometry& g, u32 length);
 Stripe stripe(const Geometry& g, u32 length, u32 index);
-Stripe stripeAt(const Geometry& g, u32 length, u32 span_offset);             // span_offset < length
-Stripe stripeAtBlockOffset(const Geometry& g, u32 length, u32 block_offset); // < blockLength
-u32 blockLength(const Geometry& g, u32 length);                              // bytes of every block: the sum of its cells
+Stripe stripeAt(const Geometry& g, u32 length, u32 span_offset); // span_offset < length
+u32 blockLength(const Geometry& g, u32 length);                  // bytes of every block: the sum of its cells
 inline u64 storedBytes(const Geometry& g, u32 length) { return static_cast<u64>(g.blocks()) * blockLength(g, length); }
 
 // Consecutive bytes of the span that are consecutive in one data block.

@@ -4,7 +4,6 @@
 #include <numeric>
 #include <optional>
 #include <ranges>
-#include <set>
 #include <unordered_map>
 
 namespace skua {
@@ -190,13 +189,6 @@ u64 roomPerBlock(std::vector<u64> free, u32 width, u32 least) {
         rest -= free[k];
     }
     return std::max(wide, narrow);
-}
-
-u32 writableDomains(std::span<const Candidate> candidates) {
-    std::set<std::string_view> domains;
-    for (const Candidate& c : candidates)
-        if (c.writable) domains.insert(c.domain);
-    return static_cast<u32>(domains.size());
 }
 
 } // namespace skua

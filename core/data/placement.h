@@ -80,7 +80,4 @@ std::vector<std::size_t> place(std::span<const Candidate> candidates, const Plac
 // distinct domains, or `least` of them where no more can be had. `free`: of each domain. A lower bound.
 u64 roomPerBlock(std::vector<u64> free, u32 width, u32 least);
 
-// How many failure domains have a writable service.
-u32 writableDomains(std::span<const Candidate> candidates);
-
 } // namespace skua

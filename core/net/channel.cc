@@ -192,7 +192,6 @@ void Pool::Channel::Waiting::finish(Result<Message> result) {
 }
 
 void Pool::Channel::Waiting::fire() {
-    channel_.pool_.stats_.timeouts++;
     // What is queued only may still leave, as long as the connection is there.
     const bool left =
         channel_.connection_ && ticket_ != 0 && (channel_.connection_->open() || channel_.connection_->started(ticket_));

@@ -67,11 +67,9 @@ public:
         held_ += bytes;
     }
     void answered(std::size_t bytes);
-    std::size_t outstanding() const { return outstanding_; }
 
     const Peer& peer() const { return peer_; }
     bool loopback() const { return loopback_; }
-    Ring& ring() { return ring_; }
 
 private:
     // Frames that leave together: small ones copied into `staged`, others referred to.

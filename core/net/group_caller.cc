@@ -188,7 +188,6 @@ Task<Result<std::string>> GroupCaller::attempts(GroupId group, const std::string
     }
     Monotonic refused; // since then; 0: it is not
     for (u32 attempt = 0;; attempt++) {
-        if (attempt > 0) repeats_++;
         request.lowest = RequestId{unanswered_.empty() ? id.value : *unanswered_.begin()};
         const Monotonic begun = clock_.now();
         auto reply = co_await once(group, request, sent);

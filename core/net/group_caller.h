@@ -89,7 +89,6 @@ public:
     ClientId client() const { return client_; }
     void setLimits(CallerLimits limits) { limits_ = limits; }
     const CallerLimits& limits() const { return limits_; }
-    u64 repeats() const { return repeats_; } // attempts after the first, for metrics
 
 private:
     template <class Reply>
@@ -122,7 +121,7 @@ private:
     const ClientId client_;
     Random random_;
     CallerLimits limits_;
-    u64 lastRequest_ = 0, repeats_ = 0;
+    u64 lastRequest_ = 0;
     bool ending_ = false, signsReads_ = false;
     std::set<u64> unanswered_;
     std::map<u32, Heard> heard_;    // by group

@@ -30,7 +30,6 @@ std::shared_ptr<Pool::Channel> Pool::channelFor(const Address& to) {
 }
 
 Task<Result<Message>> Pool::call(Address to, Message request, u64 limit_ns) {
-    stats_.calls++;
     if (stopping_) co_return Error(Code::Unavailable, to.text + ": this process is stopping");
     if (request.body.size() > kMaxBody || request.payload.size() > kMaxPayload)
         co_return Error(Code::TooLarge,

@@ -46,7 +46,7 @@ public:
     Task<> stop();
 
     struct Stats {
-        u64 calls = 0, connects = 0, timeouts = 0, late = 0;
+        u64 connects = 0, late = 0;
     };
     const Stats& stats() const { return stats_; }
 

@@ -108,7 +108,6 @@ public:
     const Batch& writes() const { return writes_; }
 
 private:
-    std::string whole(std::string_view key) const;
     const Reader& base_;
     Batch writes_;
 };

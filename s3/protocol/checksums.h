@@ -16,7 +16,6 @@ public:
     explicit Sum(Algorithm algorithm);
     void add(std::string_view bytes);
     std::string digest(); // once
-    Algorithm algorithm() const { return algorithm_; }
 
 private:
     Algorithm algorithm_;

@@ -19,6 +19,7 @@ namespace {
 const net::Keys kKeys(ClusterId{1}, MacKey{1, 2, 3});
 constexpr BlockServiceId kDisk{1};
 constexpr Incarnation kIncarnation{1};
+constexpr u8 kZeroPage[kPage] = {};
 std::string folder;
 
 struct World {
@@ -72,7 +73,7 @@ void repair(Request& request, u8 how) {
                             first = r.offset / kPage;
                         }
                         const BlockMix mix(r.id);
-                        for (u32 i = 0; i < r.sums.size(); i++) r.sums[i] = zeroPageSum() ^ mix(first + i);
+                        for (u32 i = 0; i < r.sums.size(); i++) r.sums[i] = plainSum(kZeroPage, kPage) ^ mix(first + i);
                         if constexpr (requires { r.sum; }) r.sum = blockSum(r.id, r.sums);
                     }
                 }

@@ -59,14 +59,10 @@ TEST(Checksum, ARightPageInAWrongPlaceIsWrong) {
         EXPECT_EQ(firstBadPage(other, 0, data.data(), sums), 0u);
 }
 
-TEST(Checksum, RelabelGivesTheSumsOfAnotherBlockWithTheSameBytes) {
+TEST(Checksum, ABlocksSumDoesNotDependOnItsId) {
     const auto data = randomPages(9, 3);
     const BlockId other{kBlock.content, kBlock.reservation, 99};
-    auto sums = sumsOf(kBlock, data);
-    const u64 whole = blockSum(kBlock, sums);
-    relabel(sums, 0, kBlock, other);
-    EXPECT_EQ(sums, sumsOf(other, data));
-    EXPECT_EQ(blockSum(other, sums), whole); // the block's sum does not know its id
+    EXPECT_EQ(blockSum(other, sumsOf(other, data)), blockSum(kBlock, sumsOf(kBlock, data)));
 }
 
 TEST(Checksum, ABlocksSumDoesNotHangOnTheOrderInWhichPiecesCame) {

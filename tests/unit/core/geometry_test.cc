@@ -68,7 +68,6 @@ TEST(Geometry, StripesCoverTheSpanAndTheBlocksWithoutAGap) {
             ASSERT_LE(s.bytes, static_cast<u64>(g.data) * s.cell);
             ASSERT_EQ(geometry::stripeAt(g, length, s.offset).index, i);
             ASSERT_EQ(geometry::stripeAt(g, length, s.offset + s.bytes - 1).index, i);
-            ASSERT_EQ(geometry::stripeAtBlockOffset(g, length, s.in_block + s.cell - 1).index, i);
             u32 in_cells = 0;
             for (u32 c = 0; c < g.data; c++) {
                 const auto bytes = geometry::cellBytes(g, s, c);

@@ -35,7 +35,6 @@ TEST(Placement, GivesFewerWhereThereAreNoMore) {
     all[4].writable = false;
     const auto chosen = place(all, {6, 4096, "", {}, {}}, rng);
     EXPECT_EQ(chosen.size(), 2u);
-    EXPECT_EQ(writableDomains(all), 3u);
     EXPECT_TRUE(place({}, {6, 4096, "", {}, {}}, rng).empty());
 }
 
