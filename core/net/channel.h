@@ -1,4 +1,4 @@
-// Channel: one of a Pool's connections to one address, through all its lives.
+// Channel: a Pool's connection to one address, through all its lives.
 //
 //   Idle ── ready() ──▶ Connecting ── handshake ──▶ Open ── broken, idle or stopped ──▶ Idle
 //                           └── failed: back to Idle, left alone until retry_at_

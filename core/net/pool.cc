@@ -11,22 +11,15 @@ constexpr u64 kSweepEvery = 15 * kSecond;
 }
 
 Pool::Pool(Ring& ring, Credentials credentials, PoolOptions options)
-    : ring_(ring), credentials_(std::move(credentials)), options_(options) {
-    options_.connections_per_address = std::max(options_.connections_per_address, 1u);
-}
+    : ring_(ring), credentials_(std::move(credentials)), options_(std::move(options)) {}
 
 Pool::~Pool() { CHECK(tasks_.running() == 0); }
 
 std::shared_ptr<Pool::Channel> Pool::channelFor(const Address& to) {
-    auto& all = channels_[to.text];
-    if (all.empty()) {
-        for (u32 i = 0; i < options_.connections_per_address; i++) all.push_back(std::make_shared<Channel>(*this, to));
-        if (!sweeping_ && options_.idle_ns) {
-            sweeping_ = true;
-            tasks_.spawn(sweep());
-        }
-    }
-    return all[all.size() == 1 ? 0 : turns_++ % all.size()];
+    auto& channel = channels_[to.text];
+    if (!channel) channel = std::make_shared<Channel>(*this, to);
+    if (options_.idle_ns && !std::exchange(sweeping_, true)) tasks_.spawn(sweep());
+    return channel;
 }
 
 Task<Result<Message>> Pool::call(Address to, Message request, u64 limit_ns) {
@@ -55,10 +48,9 @@ bool Pool::post(const Address& to, Message&& message) {
 }
 
 void Pool::drop(const Address& to, Monotonic asked) {
-    auto at = channels_.find(to.text);
-    if (at == channels_.end()) return;
-    for (const auto& c : at->second)
-        if (c->opened() <= asked) c->close(Error(Code::Unavailable, to.text + ": does not answer"));
+    const auto at = channels_.find(to.text);
+    if (at != channels_.end() && at->second->opened() <= asked)
+        at->second->close(Error(Code::Unavailable, to.text + ": does not answer"));
 }
 
 Offload& Pool::helper() {
@@ -91,12 +83,10 @@ Task<> Pool::sweep() {
         (void)co_await stopped;
         const u64 now = ring_.now().value;
         for (auto it = channels_.begin(); it != channels_.end();) {
-            bool unused = true;
-            for (const auto& c : it->second) {
-                if (!c->idle() || c->used().value + options_.idle_ns > now || c.use_count() > (c->connected() ? 2 : 1))
-                    unused = false;
-                else if (c->connected()) c->close(Error(Code::Unavailable, "idle"));
-            }
+            const std::shared_ptr<Channel>& c = it->second;
+            const bool unused =
+                c->idle() && c->used().value + options_.idle_ns <= now && c.use_count() <= (c->connected() ? 2 : 1);
+            if (unused && c->connected()) c->close(Error(Code::Unavailable, "idle"));
             it = unused ? channels_.erase(it) : std::next(it);
         }
     }
@@ -106,8 +96,7 @@ Task<> Pool::sweep() {
 Task<> Pool::stop() {
     stopping_ = true;
     stopped_.set();
-    for (const auto& [to, all] : channels_)
-        for (const auto& c : all) c->close(Error(Code::Unavailable, "this process is stopping"));
+    for (const auto& [to, channel] : channels_) channel->close(Error(Code::Unavailable, "this process is stopping"));
     (void)co_await tasks_.all();
     channels_.clear();
     helper_.reset();

@@ -1,4 +1,4 @@
-// Pool: the Transport of production. Connections by address, opened when first needed, shared by all calls.
+// Pool: the Transport of production. One connection for each address, opened when first needed, shared by all calls.
 //
 //   Pool pool(ring, credentials);
 //   CO_TRY(Message reply, co_await pool.call(address, std::move(request), 10 * kSecond));
@@ -24,7 +24,6 @@
 namespace skua::net {
 
 struct PoolOptions {
-    u32 connections_per_address = 1; // calls take turns
     u64 connect_ns = 3 * kSecond;
     u64 idle_ns = 2 * kMinute; // 0: for ever
     Protocols protocols{};
@@ -39,8 +38,8 @@ public:
     Task<Result<Message>> call(Address to, Message request, u64 limit_ns) override;
     // False: no connection is open (call() opens one), or over 4 MiB wait there; nothing was sent.
     bool post(const Address& to, Message&& message);
-    // Ends the connections to an address that has not answered a call of `asked`: the next call opens another. Those that
-    // were opened since stay.
+    // Ends the connection to an address that has not answered a call of `asked`: the next call opens another. One that
+    // was opened since stays.
     void drop(const Address& to, Monotonic asked);
     // Closes every connection; calls under way end. No call may begin afterwards.
     Task<> stop();
@@ -60,8 +59,7 @@ private:
     Ring& ring_;
     Credentials credentials_;
     PoolOptions options_;
-    std::map<std::string, std::vector<std::shared_ptr<Channel>>> channels_;
-    u64 turns_ = 0;
+    std::map<std::string, std::shared_ptr<Channel>> channels_;
     bool stopping_ = false;
     std::unique_ptr<Offload> helper_; // for names and files
     Event stopped_;

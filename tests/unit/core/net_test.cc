@@ -211,12 +211,12 @@ TEST_F(Net, RefusesAnAddressThatIsTaken) {
     EXPECT_NE(std::string::npos, r.error().detail.find(server.address().text));
 }
 
-TEST_F(Net, MayHaveSeveralConnectionsToOneAddress) {
-    Pool wide(*ring, Credentials::server(keys, "registry-0"), {.connections_per_address = 3});
-    for (int i = 0; i < 9; i++) ASSERT_TRUE(runBlocking(*ring, wide.call(server.address(), {Kind::kBlocks, "x", {}}, kSecond)));
-    EXPECT_EQ(3u, server.connections());
+TEST_F(Net, CallsOfAServerShareOneConnection) {
+    Pool own(*ring, Credentials::server(keys, "registry-0"));
+    for (int i = 0; i < 9; i++) ASSERT_TRUE(runBlocking(*ring, own.call(server.address(), {Kind::kBlocks, "x", {}}, kSecond)));
+    EXPECT_EQ(1u, server.connections());
     EXPECT_EQ(Role::kServer, echo.last.role);
-    runBlocking(*ring, wide.stop());
+    runBlocking(*ring, own.stop());
 }
 
 TEST_F(Net, ClosesWhatIsIdle) {
