@@ -118,7 +118,6 @@ private:
         log::OncePerSecond often;
         for (u64 turn = 0; !stopping_.isSet(); turn++) {
             net::SocketAddress from;
-            from.size = sizeof from.storage;
             Operation accepting = ring_.accept(listening_, from.get(), &from.size);
             (void)co_await accepting;
             const int fd = accepting.result(), on = 1;

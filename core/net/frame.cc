@@ -8,51 +8,29 @@ namespace skua::net {
 
 namespace {
 
-struct Wire {
-    u32 magic;
-    u8 kind, flags;
-    u16 zero;
-    u64 call;
-    u32 body, payload;
-    u64 body_sum;
-    MemoryOffer offer;
-    SharedPayload shared;
-    u64 header_sum;
-};
-static_assert(sizeof(Wire) == kFrameHeader);
+static_assert(sizeof(FrameHeader) == kFrameHeader && std::has_unique_object_representations_v<FrameHeader>);
 constexpr std::size_t kHeadOfLargeFrame = 4096; // enough for a header and the page sums of a piece
-constexpr u32 kMagic = 0x31464B53;              // "SKF1"
+
+u64 headerSum(const FrameHeader& header) { return XXH3_64bits(&header, offsetof(FrameHeader, header_sum)); }
 
 } // namespace
 
 u64 bodySum(std::string_view body) { return XXH3_64bits(body.data(), body.size()); }
 
-void writeHeader(const FrameHeader& header, u8* to) {
-    Wire w{kMagic,
-           static_cast<u8>(header.kind),
-           header.flags,
-           0,
-           header.call,
-           header.body,
-           header.payload,
-           header.body_sum,
-           header.offer,
-           header.shared,
-           0};
-    w.header_sum = XXH3_64bits(&w, offsetof(Wire, header_sum));
-    std::memcpy(to, &w, sizeof w);
+void writeHeader(FrameHeader header, u8* to) {
+    header.header_sum = headerSum(header);
+    std::memcpy(to, &header, sizeof header);
 }
 
 Result<FrameHeader> readHeader(const u8* from) {
-    Wire w;
-    std::memcpy(&w, from, sizeof w);
-    if (w.magic != kMagic) return Error(Code::Corrupt, "not a frame of ours");
-    if (w.header_sum != XXH3_64bits(&w, offsetof(Wire, header_sum)))
-        return Error(Code::Corrupt, "a frame's header does not match its sum");
-    if ((w.flags & ~kFlagReply) != 0 || w.zero != 0) return Error(Code::Corrupt, "a frame with flags that mean nothing");
-    if (w.body > kMaxBody) return Error(Code::Corrupt, "a frame with a body of " + std::to_string(w.body) + " bytes");
-    if (w.payload > kMaxPayload) return Error(Code::Corrupt, "a frame with a payload of " + std::to_string(w.payload) + " bytes");
-    return FrameHeader{static_cast<Kind>(w.kind), w.flags, w.call, w.body, w.payload, w.body_sum, w.offer, w.shared};
+    FrameHeader h;
+    std::memcpy(&h, from, sizeof h);
+    if (h.magic != FrameHeader::kMagic) return Error(Code::Corrupt, "not a frame of ours");
+    if (h.header_sum != headerSum(h)) return Error(Code::Corrupt, "a frame's header does not match its sum");
+    if ((h.flags & ~kFlagReply) != 0 || h.zero != 0) return Error(Code::Corrupt, "a frame with flags that mean nothing");
+    if (h.body > kMaxBody) return Error(Code::Corrupt, "a frame with a body of " + std::to_string(h.body) + " bytes");
+    if (h.payload > kMaxPayload) return Error(Code::Corrupt, "a frame with a payload of " + std::to_string(h.payload) + " bytes");
+    return h;
 }
 
 Buffer takePayload(std::size_t size) {

@@ -44,20 +44,25 @@ struct SharedPayload {
     u32 slot = 0, length = 0;
 };
 
+// As it is sent. writeHeader() fills in its sum.
 struct FrameHeader {
+    static constexpr u32 kMagic = 0x31464B53; // "SKF1"
+    u32 magic = kMagic;
     Kind kind = Kind::kError;
     u8 flags = 0;
+    u16 zero = 0;
     u64 call = 0;
     u32 body = 0, payload = 0;
     u64 body_sum = 0;
     MemoryOffer offer{};
     SharedPayload shared{};
+    u64 header_sum = 0;
     bool reply() const { return flags & kFlagReply; }
 };
 
 u64 bodySum(std::string_view body);
-void writeHeader(const FrameHeader& header, u8* to); // 64 bytes
-Result<FrameHeader> readHeader(const u8* from);      // Corrupt: what is wrong with it
+void writeHeader(FrameHeader header, u8* to);   // 64 bytes
+Result<FrameHeader> readHeader(const u8* from); // Corrupt: what is wrong with it
 
 // Buffers for payloads, one set per process: at least `size` bytes long, rounded up to 64.
 Buffer takePayload(std::size_t size);

@@ -12,6 +12,8 @@ constexpr u64 kMostPause = 3 * kSecond; // between attempts, however long a grou
 
 // Who is at that address does not look at such a request, and would not if it were asked again.
 bool refuses(Code code) { return code == Code::Denied || code == Code::NotSupported || code == Code::Invalid; }
+
+Message groupMessage(const GroupRequest& request, u32 level) { return {Kind::kGroup, wire::encode(request), {}, level}; }
 } // namespace
 
 // In the scope of a request that is asked again and again.
@@ -74,10 +76,7 @@ Task<Result<GroupReply>> GroupCaller::once(GroupId group, GroupRequest request, 
     Error last(Code::Unavailable, "no member of the group answered");
     for (std::size_t i = 0; i < members.size(); i++) {
         const Address to = members[i];
-        Message message;
-        message.kind = Kind::kGroup;
-        message.body = wire::encode(request);
-        message.level = sent.level;
+        Message message = groupMessage(request, sent.level);
         const u64 limit =
             sent.waits || members.size() == 1 ? limits_.attempt_ns : std::min(limits_.attempt_ns, limits_.member_ns);
         auto answer = co_await transport_.call(to, std::move(message), limit);
@@ -132,10 +131,7 @@ Task<std::optional<GroupReply>> GroupCaller::askAnyMember(GroupId group, std::st
     GroupRequest request;
     request.group = group;
     request.body.value = std::move(body);
-    Message message;
-    message.kind = Kind::kGroup;
-    message.body = wire::encode(request);
-    message.level = level;
+    Message message = groupMessage(request, level);
     const auto answer = co_await transport_.call(to, std::move(message), std::min(limits_.attempt_ns, limits_.member_ns));
     if (GroupReply reply; answer && wire::decode(answer->body, reply)) co_return reply;
     if (answer.code() != Code::Busy) avoided_[to.text] = {clock_.now().value + kAvoidedFor};

@@ -94,7 +94,6 @@ Task<> Server::acceptLoop(int fd) {
     static log::OncePerSecond often;
     while (!stopping_) {
         SocketAddress from;
-        from.size = sizeof from.storage;
         Operation op = ring_.accept(fd, from.get(), &from.size);
         (void)co_await op;
         const int accepted = op.result();
@@ -106,9 +105,9 @@ Task<> Server::acceptLoop(int fd) {
             co_await sleepFor(ring_, 100 * kMillisecond); // out of files or memory: it may pass
             continue;
         }
-        if (stopping_ || unproven_ >= kMaxUnproven || connections_.size() >= kMaxConnections) {
+        if (stopping_ || unproven() >= kMaxUnproven || connections_.size() >= kMaxConnections) {
             if (!stopping_ && often.allow())
-                log::warn("connection refused peer={} unproven={} connections={}{}", from.text().text, unproven_,
+                log::warn("connection refused peer={} unproven={} connections={}{}", from.text().text, unproven(),
                           connections_.size(), often.skipped());
             ::close(accepted);
             continue;
@@ -124,11 +123,9 @@ Task<> Server::acceptLoop(int fd) {
 Task<> Server::serve(int fd, Address from) {
     static log::OncePerSecond often;
     static u64 connections = 0;
-    unproven_++;
     shaking_.insert(fd);
     auto peer = co_await serveHandshake(ring_, fd, credentials_, admit_, from, options_.handshake_ns, options_.protocols);
     shaking_.erase(fd);
-    unproven_--;
     if (peer && !stillWelcome(*peer)) peer = Error(Code::Unavailable, "the keys have changed during the handshake");
     if (!peer || stopping_) {
         static log::OncePerSecond refusals;

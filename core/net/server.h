@@ -89,7 +89,7 @@ public:
     // Adds the metrics of requests and bytes by key.
     void observe(std::vector<Sample>& samples) const;
     std::size_t connections() const { return connections_.size(); }
-    std::size_t unproven() const { return unproven_; }
+    std::size_t unproven() const { return shaking_.size(); }
     std::size_t unsentBytes() const { return unsent_->bytes; }
     // Of large transfers from and to other machines, compared with a link of 1 Gbit/s.
     const PaceMeter& link() const { return link_; }
@@ -112,9 +112,8 @@ private:
     std::vector<Address> addresses_;
     std::map<u64, std::shared_ptr<Connection>> connections_;
     Admit admit_;
-    std::map<std::string, std::shared_ptr<KeyUse>> uses_; // by the name of a client's key
-    std::set<int> shaking_;                               // fds in their handshake
-    std::size_t unproven_ = 0;
+    std::map<std::string, std::shared_ptr<KeyUse>> uses_;         // by the name of a client's key
+    std::set<int> shaking_;                                       // fds in their handshake
     std::shared_ptr<Unsent> unsent_ = std::make_shared<Unsent>(); // Replies may outlive the Server
     Monotonic looked_;
     PaceMeter link_;

@@ -50,7 +50,6 @@ bool setNonBlocking(int socket, int on) { return ::ioctl(socket, FIONBIO, &on) =
 
 bool isLoopback(int socket) {
     SocketAddress peer;
-    peer.size = sizeof peer.storage;
     return ::getpeername(socket, peer.get(), &peer.size) == 0 && peer.loopback();
 }
 

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/eventfd.h>
@@ -12,6 +11,7 @@
 #include <cerrno>
 #include <csignal>
 #include "core/base/descriptors.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::net {
 
@@ -22,21 +22,18 @@ constexpr std::size_t kMostDiscarded = 1u << 20;
 constexpr std::chrono::milliseconds kHttpTurn{500}, kAcceptPause{20};
 
 int listenForHttp(const std::string& host, u16 port) {
-    addrinfo wanted{};
-    wanted.ai_socktype = SOCK_STREAM;
-    addrinfo* found = nullptr;
-    if (::getaddrinfo(host.c_str(), std::to_string(port).c_str(), &wanted, &found) != 0) return -1;
-    int fd = -1;
-    for (const addrinfo* at = found; at && fd < 0; at = at->ai_next) {
-        fd = ::socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    const auto found = resolveAll({fmt::format("[{}]:{}", host, port)});
+    if (!found) return -1;
+    for (const SocketAddress& at : *found) {
+        const int fd = ::socket(at.family(), SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
         if (fd < 0) continue;
         const int yes = 1, no = 0;
         ::setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
-        if (at->ai_family == AF_INET6) ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
-        if (::bind(fd, at->ai_addr, at->ai_addrlen) != 0 || ::listen(fd, SOMAXCONN) != 0) ::close(std::exchange(fd, -1));
+        if (at.family() == AF_INET6) ::setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &no, sizeof no);
+        if (::bind(fd, at.get(), at.size) == 0 && ::listen(fd, SOMAXCONN) == 0) return fd;
+        ::close(fd);
     }
-    ::freeaddrinfo(found);
-    return fd;
+    return -1;
 }
 
 const char* reasonOfStatus(int status) {

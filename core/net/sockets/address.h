@@ -11,7 +11,7 @@ namespace skua::net {
 
 struct SocketAddress {
     sockaddr_storage storage{};
-    socklen_t size = 0;
+    socklen_t size = sizeof storage; // at first the room for an address that the kernel fills in
     const sockaddr* get() const { return reinterpret_cast<const sockaddr*>(&storage); }
     sockaddr* get() { return reinterpret_cast<sockaddr*>(&storage); }
     int family() const { return storage.ss_family; }

@@ -28,7 +28,6 @@ std::optional<SocketAddress> localAddressTowards(const SocketAddress& to) {
     const int fd = ::socket(to.family(), SOCK_DGRAM | SOCK_CLOEXEC, 0);
     if (fd < 0) return std::nullopt;
     SocketAddress from;
-    from.size = sizeof from.storage;
     const bool found = ::connect(fd, to.get(), to.size) == 0 && ::getsockname(fd, from.get(), &from.size) == 0 && !isAny(from);
     ::close(fd);
     return found ? std::optional(from) : std::nullopt;
