@@ -8,7 +8,7 @@
 #include "core/base/flags.h"
 #include "core/base/log.h"
 #include "core/base/machine.h"
-#include "core/net/sockets/listen.h"
+#include "core/net/sockets/socket.h"
 #include "s3/protocol/text.h"
 #include "s3/server/worker.h"
 

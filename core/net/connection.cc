@@ -1,13 +1,12 @@
 #include "core/net/connection.h"
 
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 #include <unistd.h>
 #include <algorithm>
 #include "core/net/local/lend.h"
 #include "core/net/security/tls.h"
+#include "core/net/sockets/socket.h"
 
 namespace skua::net {
 
@@ -23,18 +22,6 @@ Result<std::size_t> bytesReceived(int result) {
     return static_cast<std::size_t>(std::max(result, 0));
 }
 } // namespace
-
-void tuneSocket(int fd, bool loopback) {
-    auto set = [fd](int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof value); };
-    set(IPPROTO_TCP, TCP_NODELAY, 1);
-    if (!loopback) set(IPPROTO_TCP, TCP_NOTSENT_LOWAT, 128 << 10); // on loopback it would cut lent payloads short
-    set(SOL_SOCKET, SO_KEEPALIVE, 1);
-    set(IPPROTO_TCP, TCP_KEEPIDLE, 10);
-    set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
-    set(IPPROTO_TCP, TCP_KEEPCNT, 3);
-    set(IPPROTO_TCP, TCP_USER_TIMEOUT, 30'000);                            // ms: sent, and nobody acknowledges
-    if (loopback) setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5); // 1.3 to 1.6 x BBR there
-}
 
 Connection::Connection(Ring& ring, int fd, Peer peer, Listener& listener, Loops* loops, std::shared_ptr<Unsent> all)
     : ring_(ring),

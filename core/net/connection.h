@@ -129,8 +129,4 @@ private:
     std::size_t recordsSent_ = 0, bytesInRecords_ = 0; // the second counts bytes of the batch
 };
 
-// Options of a connected socket: no delay, keepalive, CUBIC on loopback (docs/internals/architecture.md, "What the hardware
-// costs").
-void tuneSocket(int fd, bool loopback);
-
 } // namespace skua::net

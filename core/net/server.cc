@@ -7,7 +7,7 @@
 #include "core/net/security/gate.h"
 #include "core/net/security/tls.h"
 #include "core/net/sockets/address.h"
-#include "core/net/sockets/listen.h"
+#include "core/net/sockets/socket.h"
 #include "core/wire/print.h"
 
 namespace skua::net {

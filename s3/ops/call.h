@@ -3,8 +3,8 @@
 
 #include "core/async/offload.h"
 #include "s3/http/connection.h"
+#include "s3/ops/room.h"
 #include "s3/protocol/signature.h"
-#include "s3/server/room.h"
 #include "s3/store/objects.h"
 
 namespace skua::s3 {

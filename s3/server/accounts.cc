@@ -4,7 +4,7 @@
 #include "client/admin/keys.h"
 #include "client/admin/s3_secret.h"
 #include "core/base/random.h"
-#include "s3/server/room.h"
+#include "s3/ops/room.h"
 
 namespace skua::s3 {
 

@@ -3,9 +3,9 @@
 
 #include <set>
 #include "s3/http/connection.h"
+#include "s3/ops/room.h"
 #include "s3/server/accounts.h"
 #include "s3/server/records.h"
-#include "s3/server/room.h"
 
 namespace skua::s3 {
 

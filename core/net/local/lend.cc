@@ -5,7 +5,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 #include <csignal>
-#include "core/net/sockets/address.h"
+#include <utility>
 
 namespace skua::net {
 namespace {
@@ -47,11 +47,6 @@ private:
 bool setNonBlocking(int socket, int on) { return ::ioctl(socket, FIONBIO, &on) == 0; }
 
 } // namespace
-
-bool isLoopback(int socket) {
-    SocketAddress peer;
-    return ::getpeername(socket, peer.get(), &peer.size) == 0 && peer.loopback();
-}
 
 std::size_t lendToLocalPeer(int socket, std::span<const u8> bytes) {
     // splice() has neither MSG_DONTWAIT nor MSG_NOSIGNAL.

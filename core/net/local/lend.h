@@ -7,8 +7,6 @@
 
 namespace skua::net {
 
-bool isLoopback(int socket);
-
 // Returns how many bytes the socket took at once, and never waits. The caller sends the rest in the usual way, which also
 // reports errors. It returns 0 where the system calls are forbidden.
 //

@@ -3,7 +3,7 @@
 #include <unistd.h>
 #include <algorithm>
 #include <cerrno>
-#include "core/net/connection.h"
+#include "core/net/sockets/socket.h"
 
 namespace skua::net {
 

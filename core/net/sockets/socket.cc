@@ -1,5 +1,6 @@
-#include "core/net/sockets/listen.h"
+#include "core/net/sockets/socket.h"
 
+#include <netinet/tcp.h>
 #include <unistd.h>
 #include <cerrno>
 #include "core/async/operation.h"
@@ -22,6 +23,23 @@ Result<Listening> listenOn(const std::string& address) {
     at.size = sizeof at.storage;
     CHECK(::getsockname(fd, at.get(), &at.size) == 0);
     return Listening{fd, at};
+}
+
+void tuneSocket(int fd, bool loopback) {
+    auto set = [fd](int level, int name, int value) { setsockopt(fd, level, name, &value, sizeof value); };
+    set(IPPROTO_TCP, TCP_NODELAY, 1);
+    if (!loopback) set(IPPROTO_TCP, TCP_NOTSENT_LOWAT, 128 << 10); // on loopback it would cut lent payloads short
+    set(SOL_SOCKET, SO_KEEPALIVE, 1);
+    set(IPPROTO_TCP, TCP_KEEPIDLE, 10);
+    set(IPPROTO_TCP, TCP_KEEPINTVL, 5);
+    set(IPPROTO_TCP, TCP_KEEPCNT, 3);
+    set(IPPROTO_TCP, TCP_USER_TIMEOUT, 30'000);                            // ms: sent, and nobody acknowledges
+    if (loopback) setsockopt(fd, IPPROTO_TCP, TCP_CONGESTION, "cubic", 5); // 1.3 to 1.6 x BBR there
+}
+
+bool isLoopback(int socket) {
+    SocketAddress peer;
+    return ::getpeername(socket, peer.get(), &peer.size) == 0 && peer.loopback();
 }
 
 } // namespace skua::net

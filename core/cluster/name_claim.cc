@@ -1,18 +1,31 @@
-#include "core/net/sockets/name_claim.h"
+#include "core/cluster/name_claim.h"
 
 #include <fmt/format.h>
 #include <unistd.h>
 #include <cerrno>
 #include "core/async/offload.h"
+#include "core/cluster/registry_messages.h"
 #include "core/net/sockets/address.h"
 
-namespace skua::net {
+namespace skua::registry {
 
 namespace {
 constexpr u64 kHolderSilentNs = 5 * kSecond; // as long as the registry takes a server to be up
 constexpr u64 kProbeNs = kSecond;
 constexpr u64 kLateHeartbeatNs = kSecond; // the last heartbeat of a server that has just ended may still arrive
 } // namespace
+
+Task<Result<>> NameClaim::check(net::GroupCaller& caller) {
+    const GetMap request;
+    const auto reply = co_await caller.query(kRegistryGroup, request);
+    if (reply.code() == Code::Unavailable || reply.code() == Code::OutcomeUnknown) co_return reply.error();
+    if (!reply || !reply->map) co_return Ok{}; // the registration will say what is wrong
+    std::optional<Holder> holder;
+    for (const auto& row : reply->map->servers)
+        for (const auto& hint : reply->servers)
+            if (row.name == name_ && hint.id == row.id) holder = Holder{row.address, hint.up, hint.silent_ms};
+    co_return co_await judge(holder);
+}
 
 Result<> NameClaim::granted() {
     displaced_ = taken_ = false;
@@ -39,11 +52,11 @@ Task<Result<>> NameClaim::judge(std::optional<Holder> holder) {
                                               name_, holder->address.text));
 }
 
-Task<bool> NameClaim::refusesConnections(Address address) {
-    Result<SocketAddress> to = parseAddress(address);
+Task<bool> NameClaim::refusesConnections(net::Address address) {
+    Result<net::SocketAddress> to = net::parseAddress(address);
     if (to.code() == Code::NotSupported) { // a host name
         Offload resolver(ring_, 1, "resolve");
-        auto job = resolver.run([&] { to = resolveAddress(address); });
+        auto job = resolver.run([&] { to = net::resolveAddress(address); });
         co_await job;
     }
     const int fd = to ? ::socket(to->family(), SOCK_STREAM | SOCK_CLOEXEC, 0) : -1;
@@ -54,4 +67,4 @@ Task<bool> NameClaim::refusesConnections(Address address) {
     co_return connect.result() == -ECONNREFUSED;
 }
 
-} // namespace skua::net
+} // namespace skua::registry

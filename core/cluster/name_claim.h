@@ -8,54 +8,41 @@
 // does not know yet which servers run. Belongs to the ring's thread.
 #pragma once
 
-#include <algorithm>
 #include <optional>
 #include <string>
 #include "core/async/ring.h"
 #include "core/net/group_caller.h"
 
-namespace skua::net {
+namespace skua::registry {
 
 class NameClaim {
 public:
-    NameClaim(Ring& ring, std::string name, Address address)
+    NameClaim(Ring& ring, std::string name, net::Address address)
         : ring_(ring), name_(std::move(name)), address_(std::move(address)) {}
 
     // Ok: the server may register. Exists: another one has the name, and the detail says what to do. Any other error: ask again.
-    // `GetMap` is the registry's request of that name, which this folder cannot include.
-    template <class GetMap>
-    Task<Result<>> check(GroupCaller& registry) {
-        const GetMap request;
-        const auto reply = co_await registry.query(kRegistryGroup, request);
-        if (reply.code() == Code::Unavailable || reply.code() == Code::OutcomeUnknown) co_return reply.error();
-        if (!reply || !reply->map) co_return Ok{}; // the registration will say what is wrong
-        std::optional<Holder> holder;
-        for (const auto& row : reply->map->servers)
-            for (const auto& hint : reply->servers)
-                if (row.name == name_ && hint.id == row.id) holder = Holder{row.address, hint.up, hint.silent_ms};
-        co_return co_await judge(holder);
-    }
+    Task<Result<>> check(net::GroupCaller& caller);
     // Another process has registered under this name after this one. Only its silence frees the name now: its address may lead
     // elsewhere from here, as 127.0.0.1 does.
     void displaced() { displaced_ = true; }
 
 private:
     struct Holder {
-        Address address;
+        net::Address address;
         bool up = false;
         u64 silent_ms = 0; // ~0: the registry's leader has not heard from it yet
     };
     Task<Result<>> judge(std::optional<Holder> holder);
-    Task<bool> refusesConnections(Address address);
+    Task<bool> refusesConnections(net::Address address);
     Result<> granted();
 
     Ring& ring_;
     const std::string name_;
-    const Address address_;
+    const net::Address address_;
     bool displaced_ = false;
     Monotonic contestedSince_; // the first look at which the name seemed taken; 0: it did not
     Monotonic unheardSince_;   // likewise, at which the registry had not heard from the holder
     bool taken_ = false;       // the holder has sent heartbeats since contestedSince_
 };
 
-} // namespace skua::net
+} // namespace skua::registry
