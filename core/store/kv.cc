@@ -1,34 +1,35 @@
 #include "core/store/kv.h"
 
+#include <utility>
 #include "core/wire/key.h"
 
 namespace skua::store {
 
+static std::string join(std::string_view prefix, std::string_view key) {
+    std::string whole(prefix);
+    whole += key;
+    return whole;
+}
+
 Reader::Reader(std::string prefix) : prefix_(std::move(prefix)), end_(wire::afterPrefix(prefix_)) {}
 
 std::optional<std::string> Reader::get(std::string_view key) const {
-    std::string whole = prefix_, room;
-    whole += key;
-    const auto value = find(whole, room);
+    std::string room;
+    const auto value = find(join(prefix_, key), room);
     if (!value) return std::nullopt;
     return std::string(*value);
 }
 
 void Reader::scan(std::string_view from, std::string_view to, const Visit& visit) const {
     if (prefix_.empty()) return walk(from, to, visit);
-    std::string start = prefix_, end = end_;
-    start += from;
-    if (!to.empty()) {
-        end = prefix_;
-        end += to;
-    }
+    const std::string start = join(prefix_, from), end = to.empty() ? end_ : join(prefix_, to);
     walk(start, end, [&](std::string_view key, std::string_view value) { return visit(key.substr(prefix_.size()), value); });
 }
 
-static std::string join(std::string_view prefix, std::string_view key) {
-    std::string whole(prefix);
-    whole += key;
-    return whole;
+bool Kv::endCachedOnly() {
+    cachedOnly_ = false;
+    if (missed_) forgive();
+    return std::exchange(missed_, false);
 }
 
 Prefixed::Prefixed(const Reader& base, std::string_view prefix) : Reader(join(base.prefix(), prefix)), base_(base) {}

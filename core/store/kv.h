@@ -69,10 +69,14 @@ public:
     // The rows as they are now, whatever is written later. Holds on to space while it lives; not longer than the Kv.
     virtual std::unique_ptr<Reader> snapshot() const = 0;
     // From now on, a read fails if it would have to wait for the disk.
-    virtual void beginCachedOnly() {}
+    virtual void beginCachedOnly() { cachedOnly_ = true; }
     // Reads may wait again. True: one has failed for that reason, so everything that was read since must be thrown away. The
     // reader is then not failed().
-    virtual bool endCachedOnly() { return false; }
+    virtual bool endCachedOnly();
+
+protected:
+    bool cachedOnly_ = false;
+    mutable bool missed_ = false; // a read has failed since beginCachedOnly(), because it would have had to wait
 };
 
 // The part of a reader whose keys begin with `prefix`.

@@ -1,18 +1,10 @@
 #include "core/store/kv_memory.h"
 
-#include <utility>
-
 namespace skua::store {
 
 bool KvMemory::unreadable(std::string_view key) const {
     if (cachedOnly_ && cold && cold(key)) return missed_ = true;
     return spoiltNow(key);
-}
-
-bool KvMemory::endCachedOnly() {
-    cachedOnly_ = false;
-    if (missed_) forgive();
-    return std::exchange(missed_, false);
 }
 
 std::optional<std::string_view> KvMemory::find(std::string_view key, std::string&) const {

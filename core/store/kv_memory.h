@@ -20,8 +20,6 @@ public:
     bool replace(std::string_view from, std::string_view to, const Batch& batch) override;
     bool flush() override;
     std::unique_ptr<Reader> snapshot() const override;
-    void beginCachedOnly() override { cachedOnly_ = true; }
-    bool endCachedOnly() override;
 
     // Says which rows are not in the cache. Null: all are.
     std::function<bool(std::string_view key)> cold;
@@ -43,8 +41,7 @@ private:
     std::set<std::string, std::less<>> spoilt_; // as flushed; what was written since is in memory, and fine
     bool spoiltNow(std::string_view key) const { return spoilt_.contains(key) && !undo_.contains(key); }
     bool unreadable(std::string_view key) const;
-    bool refuse_ = false, full_ = false, cachedOnly_ = false;
-    mutable bool missed_ = false;
+    bool refuse_ = false, full_ = false;
 };
 
 } // namespace skua::store

@@ -20,7 +20,6 @@ namespace skua::store {
 
 namespace {
 constexpr std::size_t kTablePrefix = 5; // a group's number and a table's letter
-rocksdb::Slice slice(std::string_view s) { return {s.data(), s.size()}; }
 
 // RocksDB gives the error of fcntl() only as text. A file system without locks answers with neither of these two.
 bool isLockedByAnother(const rocksdb::Status& status) {
@@ -132,17 +131,11 @@ void KvRocksdb::noteFailure(const rocksdb::Status& status) const {
     fail();
 }
 
-bool KvRocksdb::endCachedOnly() {
-    cachedOnly_ = false;
-    if (missed_) forgive();
-    return std::exchange(missed_, false);
-}
-
 std::optional<std::string_view> KvRocksdb::find(std::string_view key, std::string& room) const {
     if (missed_) return fail(), std::nullopt;
     // If Get() may not read the disk, it returns an empty value for a row that only may exist. A scan tells the difference.
     room.clear();
-    const rocksdb::Status s = db_->Get(readOptions(), slice(key), &room);
+    const rocksdb::Status s = db_->Get(readOptions(), key, &room);
     if (s.ok() && cachedOnly_ && room.empty()) {
         bool found = false;
         walk(key, std::string(key) + '\0', [&](std::string_view, std::string_view value) {
@@ -171,7 +164,7 @@ bool KvRocksdb::replace(std::string_view from, std::string_view to, const Batch&
     // A longer one has a hint for its place in the memtable, which RocksDB would take for that of rows.
     CHECK(from.size() < kTablePrefix);
     rocksdb::WriteBatch all;
-    return all.DeleteRange(slice(from), slice(to)).ok() && give(all, batch.all());
+    return all.DeleteRange(from, to).ok() && give(all, batch.all());
 }
 
 u64 KvRocksdb::bytesOnDisk() const {
@@ -185,7 +178,7 @@ bool KvRocksdb::give(rocksdb::WriteBatch& all, std::span<const RowView> rows) {
     refusedForRoom_ = full();
     if (refusedForRoom_) return false;
     for (const auto& [key, value, fresh] : rows) {
-        const rocksdb::Status s = value ? all.Put(slice(key), slice(*value)) : all.Delete(slice(key));
+        const rocksdb::Status s = value ? all.Put(key, *value) : all.Delete(key);
         if (!s.ok()) return false;
         if (value) scan_->wrote(key);
     }
@@ -221,7 +214,7 @@ bool KvRocksdb::compact(std::string_view from, std::string_view to) {
     rocksdb::CompactRangeOptions options;
     options.exclusive_manual_compaction = false;
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-    const rocksdb::Slice first = slice(from), end = slice(to);
+    const rocksdb::Slice first = from, end = to;
     return db_->CompactRange(options, &first, &end).ok();
 }
 
@@ -229,19 +222,19 @@ class KvRocksdb::Prefetcher final : public Reader {
 public:
     explicit Prefetcher(rocksdb::DB& db) : db_(db) { prepareThread(); }
     std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
-        const rocksdb::Status s = db_.Get({}, slice(key), &room);
+        const rocksdb::Status s = db_.Get({}, key, &room);
         if (s.ok()) return room;
         if (!s.IsNotFound()) fail();
         return std::nullopt;
     }
     void walk(std::string_view from, std::string_view to, const Visit& visit) const override {
         rocksdb::ReadOptions options;
-        const rocksdb::Slice end = slice(to);
+        const rocksdb::Slice end = to;
         if (!to.empty()) options.iterate_upper_bound = &end;
         options.max_skippable_internal_keys = kMostSkipped;
         const std::unique_ptr<rocksdb::Iterator> it(db_.NewIterator(options));
-        for (it->Seek(slice(from)); it->Valid(); it->Next())
-            if (!visit({it->key().data(), it->key().size()}, {it->value().data(), it->value().size()})) return;
+        for (it->Seek(from); it->Valid(); it->Next())
+            if (!visit(it->key().ToStringView(), it->value().ToStringView())) return;
         if (!it->status().ok()) fail();
     }
 
@@ -261,7 +254,7 @@ public:
     std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
         rocksdb::ReadOptions options;
         options.snapshot = at_;
-        const rocksdb::Status s = db_.Get(options, slice(key), &room);
+        const rocksdb::Status s = db_.Get(options, key, &room);
         if (s.ok()) return room;
         if (!s.IsNotFound()) fail();
         return std::nullopt;

@@ -51,8 +51,6 @@ public:
     // Something waits for room on the disk: a flush, say.
     bool waitsForRoom() const;
     std::unique_ptr<Reader> snapshot() const override;
-    void beginCachedOnly() override { cachedOnly_ = true; }
-    bool endCachedOnly() override;
     // A reader for another thread, whose purpose is to bring rows into the cache. It may leave out rows that cannot be read.
     std::unique_ptr<Reader> prefetcher() const;
     // Gives the disk back the space of rows in [from, to) that are gone. It takes long, and may be called from another thread.
@@ -70,8 +68,7 @@ private:
     KvRocksdb(std::shared_ptr<Database> database, RocksdbScan scan);
     bool give(rocksdb::WriteBatch& all, std::span<const RowView> rows);
     mutable std::string trouble_;
-    bool refusedForRoom_ = false, cachedOnly_ = false;
-    mutable bool missed_ = false;
+    bool refusedForRoom_ = false;
     const std::shared_ptr<Database> database_;
     rocksdb::DB* const db_;
     const std::unique_ptr<RocksdbScan> scan_;

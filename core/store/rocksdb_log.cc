@@ -1,14 +1,14 @@
 #include "core/store/rocksdb_log.h"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <isa-l/crc.h>
-#include <unistd.h>
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <memory>
 #include <vector>
 
 namespace skua::store {
@@ -114,30 +114,18 @@ private:
 } // namespace
 
 Result<RocksdbLog> readRocksdbLog(const std::string& path, const std::function<void(std::string_view)>& visit) {
-    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return Error(fromErrno(errno), fmt::format("{} cannot be opened: {}", path, std::strerror(errno)));
+    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "rbe"), std::fclose);
+    if (!file) return Error(fromErrno(errno), fmt::format("{} cannot be opened: {}", path, std::strerror(errno)));
     std::vector<u8> block(kBlock);
     RocksdbLog log;
     Pass pass(visit, log);
     u64 offset = 0;
-    for (;;) {
-        std::size_t size = 0;
-        ssize_t n = 1;
-        while (size < kBlock && n > 0) {
-            n = ::pread(fd, block.data() + size, kBlock - size, static_cast<off_t>(offset + size));
-            if (n > 0) size += static_cast<std::size_t>(n);
-        }
-        const int error = errno;
-        if (n < 0) {
-            ::close(fd);
-            return Error(Code::Io, fmt::format("{} cannot be read: {}", path, std::strerror(error)));
-        }
+    for (std::size_t size = kBlock; size == kBlock; offset += size) {
+        size = std::fread(block.data(), 1, kBlock, file.get());
+        if (std::ferror(file.get())) return Error(Code::Io, fmt::format("{} cannot be read: {}", path, std::strerror(errno)));
         pass.block(block.data(), size, offset);
-        offset += size;
-        if (size < kBlock) break;
     }
     pass.end(offset);
-    ::close(fd);
     return log;
 }
 

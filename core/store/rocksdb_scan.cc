@@ -12,7 +12,6 @@ namespace skua::store {
 namespace {
 constexpr u64 kLongGap = 64; // tombstones in a row; the iterator then stops, and says where
 
-rocksdb::Slice slice(std::string_view s) { return {s.data(), s.size()}; }
 std::string_view view(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
 
 u64 stateOf(rocksdb::Iterator& it) {
@@ -81,7 +80,7 @@ rocksdb::Status RocksdbScan::walk(rocksdb::ReadOptions options, std::string_view
     const bool jumps = options.max_skippable_internal_keys != 0;
     std::string target(jumps ? erased_.skip(from) : from);
     if (!to.empty() && target >= to) return rocksdb::Status::OK();
-    const rocksdb::Slice end = slice(to);
+    const rocksdb::Slice end = to;
     if (!to.empty()) options.iterate_upper_bound = &end;
     std::unique_ptr<rocksdb::Iterator> it(db_.NewIterator(options));
     while (stateOf(*it) != files_.state) {

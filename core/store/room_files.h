@@ -3,7 +3,7 @@
 // system is asked; with less than kLeastRoom free the (background) thread waits until there is more.
 //
 // Another process may still take the last of it between the look and the write: then RocksDB fails as it always did.
-// Thread-safety: waiting() from any thread; arm() and end() by the owner.
+// Thread-safety: waiting() from any thread; arm() and end() by the owner. It must outlive the database.
 #pragma once
 
 #include <rocksdb/env.h>
@@ -22,21 +22,19 @@ public:
     explicit RoomFiles(std::string dir);
     rocksdb::Env* env() const { return env_.get(); }
     // From now on; opening does not wait.
-    void arm() { state_->armed = true; }
-    void end() { state_->armed = false; }
-    bool waiting() const { return state_->waiting > 0; }
+    void arm() { armed_ = true; }
+    void end() { armed_ = false; }
+    bool waiting() const { return waiting_ > 0; }
 
 private:
-    struct State {
-        std::string dir;
-        std::atomic<bool> armed = false;
-        std::atomic<int> waiting = 0;
-        void waitForRoom();
-    };
     class Files;
     class File;
-    std::shared_ptr<State> state_;
-    std::unique_ptr<rocksdb::Env> env_;
+    void waitForRoom();
+
+    const std::string dir_;
+    std::atomic<bool> armed_ = false;
+    std::atomic<int> waiting_ = 0;
+    const std::unique_ptr<rocksdb::Env> env_;
 };
 
 } // namespace skua::store
