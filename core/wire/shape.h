@@ -27,30 +27,22 @@ namespace wire {
 template <class T>
 concept Scalar = std::is_integral_v<T> || std::is_enum_v<T>;
 template <class T>
-struct IsByteArray : std::false_type {};
+inline constexpr bool kIsByteArray = false;
 template <std::size_t N>
-struct IsByteArray<std::array<u8, N>> : std::true_type {};
-template <class T>
-struct IsVector : std::false_type {};
-template <class T>
-struct IsVector<std::vector<T>> : std::true_type {};
-template <class T>
-struct IsOptional : std::false_type {};
-template <class T>
-struct IsOptional<std::optional<T>> : std::true_type {};
-template <class T>
-struct IsVariant : std::false_type {};
-template <class... T>
-struct IsVariant<std::variant<T...>> : std::true_type {};
+inline constexpr bool kIsByteArray<std::array<u8, N>> = true;
+template <class T, template <class...> class Template>
+inline constexpr bool kIsInstance = false;
+template <template <class...> class Template, class... Arguments>
+inline constexpr bool kIsInstance<Template<Arguments...>, Template> = true;
 
 template <class T>
-concept ByteArray = IsByteArray<T>::value;
+concept ByteArray = kIsByteArray<T>;
 template <class T>
-concept Vector = IsVector<T>::value;
+concept Vector = kIsInstance<T, std::vector>;
 template <class T>
-concept Optional = IsOptional<T>::value;
+concept Optional = kIsInstance<T, std::optional>;
 template <class T>
-concept Variant = IsVariant<T>::value;
+concept Variant = kIsInstance<T, std::variant>;
 template <class T>
 concept Grown = Fielded<T> && requires { T::kGrown; };
 

@@ -3,9 +3,9 @@
 #include <memory>
 #include "cdc/state.h"
 #include "core/store/kv_memory.h"
-#include "core/wire/arbitrary.h"
 #include "registry/state.h"
 #include "shard/state.h"
+#include "tests/common/arbitrary.h"
 
 using namespace skua;
 

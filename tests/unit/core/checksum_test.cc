@@ -5,7 +5,7 @@
 #include "core/base/random.h"
 #include "core/data/checksum_vector.h"
 #include "core/data/receipt.h"
-#include "core/wire/arbitrary.h"
+#include "tests/common/arbitrary.h"
 
 namespace skua {
 namespace {

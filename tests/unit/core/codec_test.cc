@@ -3,10 +3,10 @@
 #include <algorithm>
 #include "blocks/messages.h"
 #include "blocks/schema.h"
-#include "core/wire/arbitrary.h"
 #include "core/wire/level.h"
 #include "shard/messages.h"
 #include "shard/schema.h"
+#include "tests/common/arbitrary.h"
 #include "tests/common/grown.h"
 
 namespace skua {
