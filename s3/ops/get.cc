@@ -79,7 +79,7 @@ Answer getObjectAttributes(Call& call) {
     Xml xml("GetObjectAttributesResponse");
     if (wanted.erase("ETag")) xml.add("ETag", seal.etag.substr(1, seal.etag.size() - 2));
     if (wanted.erase("Checksum") && seal.checksum) {
-        xml.open("Checksum").add("Checksum" + seal.checksum->name(), base64Of(seal.checksum->digest));
+        xml.open("Checksum").add(seal.checksum->element(), base64Of(seal.checksum->digest));
         xml.add("ChecksumType", seal.checksum->type()).close();
     }
     if (wanted.erase("ObjectParts") && seal.etag.contains('-')) xml.open("ObjectParts").add("PartsCount", 1).close();

@@ -91,8 +91,7 @@ Answer completeMultipartUpload(Call& call) {
         .add("Bucket", request.bucket)
         .add("Key", request.key)
         .add("ETag", seal.etag);
-    const std::string element = seal.checksum ? "Checksum" + seal.checksum->name() : "";
-    if (seal.checksum) xml.add(element, seal.checksum->text()).add("ChecksumType", seal.checksum->type());
+    if (seal.checksum) xml.add(seal.checksum->element(), seal.checksum->text()).add("ChecksumType", seal.checksum->type());
     co_return xml.response();
 }
 
@@ -118,7 +117,7 @@ Answer listParts(Call& call) {
         const Seal seal = Seal::parse(part.sums.value).value_or(Seal{});
         xml.open("Part").add("PartNumber", part.number).add("LastModified", isoDate(part.added.value / kSecond));
         xml.add("ETag", seal.etag).add("Size", part.size);
-        if (seal.checksum) xml.add("Checksum" + seal.checksum->name(), seal.checksum->text());
+        if (seal.checksum) xml.add(seal.checksum->element(), seal.checksum->text());
         xml.close();
     }
     co_return xml.response();

@@ -10,16 +10,23 @@ constexpr u64 kLeastPiece = 4096, kWorthHelper = 64u << 10;
 
 Fault wrongLength() { return {Why::IncompleteBody, "The body does not have as many bytes as its header says."}; }
 
-Task<Outcome<std::string>> textOf(Call& call, Payload& payload) {
-    CO_TRY(const auto length,
-           payload.begin(kMostXmlBytes, Fault(Why::MaxMessageLengthExceeded, "The XML of a request has at most 4 MiB.")));
-    if (call.request.hasBody()) CO_TRY_OK(co_await call.reserve(length.value_or(kMostXmlBytes)));
-    co_return co_await allOf(payload);
-}
-
 } // namespace
 
-Task<> Sums::addOnHelper(Buffer bytes) {
+void SummedUpload::expect(Claimed claimed) {
+    claimed_ = std::move(claimed);
+    if (!claimed_.sha256.empty()) compute(Algorithm::kSha256);
+    if (claimed_.checksum) compute(claimed_.checksum->algorithm);
+}
+
+Outcome<> SummedUpload::want(Algorithm algorithm) {
+    if (claimed_.checksum && claimed_.checksum->algorithm != algorithm)
+        return Fault(Why::InvalidRequest, "The part has another kind of checksum than its upload was created with.");
+    wanted_ = algorithm;
+    compute(algorithm);
+    return Ok{};
+}
+
+Task<> SummedUpload::addOnHelper(Buffer bytes) {
     const auto add = [&] {
         for (auto& [_, sum] : sums_) sum.add(bytes.view());
     };
@@ -27,37 +34,36 @@ Task<> Sums::addOnHelper(Buffer bytes) {
         add();
         co_return Ok{};
     }
-    Offload::Job job = helpers_.run(add);
+    Offload::Job job = call_.helpers.run(add);
     co_await job;
     co_return Ok{};
 }
 
-Task<> Sums::add(Buffer bytes) {
+Task<> SummedUpload::add(Buffer bytes) {
     co_await settle();
     adding_.spawn(addOnHelper(std::move(bytes)));
     co_return Ok{};
 }
 
-Task<std::map<Algorithm, std::string>> Sums::digests() {
+Task<Outcome<>> SummedUpload::finish() {
     co_await settle();
-    std::map<Algorithm, std::string> all;
-    for (auto& [algorithm, sum] : sums_) all[algorithm] = sum.digest();
-    co_return all;
-}
-
-Outcome<Seal> verifiedSeal(const Claimed& claimed, std::map<Algorithm, std::string> digests) {
-    if (!claimed.sha256.empty() && claimed.sha256 != digests[Algorithm::kSha256])
-        return Fault(Why::XAmzContentSHA256Mismatch, "The body does not match x-amz-content-sha256.");
-    if (!claimed.md5.empty() && claimed.md5 != digests[Algorithm::kMd5])
-        return Fault(Why::BadDigest, "The body does not match Content-MD5.");
-    if (claimed.checksum && claimed.checksum->digest != digests[claimed.checksum->algorithm])
-        return Fault(Why::BadDigest, "The body does not match its " + claimed.checksum->name() + " checksum.");
-    return Seal{Seal::ofMd5(digests[Algorithm::kMd5]).etag, claimed.checksum};
+    std::map<Algorithm, std::string> digests;
+    for (auto& [algorithm, sum] : sums_) digests[algorithm] = sum.digest();
+    if (!claimed_.sha256.empty() && claimed_.sha256 != digests[Algorithm::kSha256])
+        co_return Fault(Why::XAmzContentSHA256Mismatch, "The body does not match x-amz-content-sha256.");
+    if (!claimed_.md5.empty() && claimed_.md5 != digests[Algorithm::kMd5])
+        co_return Fault(Why::BadDigest, "The body does not match Content-MD5.");
+    if (claimed_.checksum && claimed_.checksum->digest != digests[claimed_.checksum->algorithm])
+        co_return Fault(Why::BadDigest, "The body does not match its " + claimed_.checksum->name() + " checksum.");
+    seal_ = Seal::ofMd5(digests[Algorithm::kMd5]);
+    seal_.checksum = claimed_.checksum;
+    if (wanted_) seal_.checksum = Checksum{*wanted_, digests[*wanted_]};
+    co_return Ok{};
 }
 
 Outcome<std::optional<u64>> Payload::begin(u64 most, const Fault& too_long) {
     const Request& request = call_.request;
-    TRY(claimed_, claimedBy(request, ownChecksum_));
+    TRY(Claimed claimed, claimedBy(request, ownChecksum_));
     TRY(decoder_, ChunkDecoder::of(request, call_.chain));
     if (!decoder_ && (request.headers.has("x-amz-trailer") || request.headers.has("x-amz-decoded-content-length")))
         return Fault(Why::InvalidRequest, "An aws-chunked body needs a header x-amz-content-sha256 that begins with STREAMING-.");
@@ -65,18 +71,8 @@ Outcome<std::optional<u64>> Payload::begin(u64 most, const Fault& too_long) {
     if (length_.value_or(0) > most) return too_long;
     most_ = length_.value_or(request.hasBody() ? most : 0);
     tooLong_ = length_ ? wrongLength() : too_long;
-    sums_.want(Algorithm::kMd5);
-    if (!claimed_.sha256.empty()) sums_.want(Algorithm::kSha256);
-    if (claimed_.checksum) sums_.want(claimed_.checksum->algorithm);
+    expect(std::move(claimed));
     return length_;
-}
-
-Outcome<> Payload::want(Algorithm algorithm) {
-    if (claimed_.checksum && claimed_.checksum->algorithm != algorithm)
-        return Fault(Why::InvalidRequest, "The part has another kind of checksum than its upload was created with.");
-    wanted_ = algorithm;
-    sums_.want(algorithm);
-    return Ok{};
 }
 
 // It fills a piece before it gives it out, because each piece costs a trip to a helper.
@@ -95,7 +91,7 @@ Task<Outcome<Buffer>> Payload::next() {
     }
     decoded_ += filled;
     piece.shrink(filled);
-    co_await sums_.add(piece);
+    co_await add(piece);
     if (ended_) CO_TRY_OK(co_await verify());
     co_return piece;
 }
@@ -110,16 +106,15 @@ Task<Outcome<>> Payload::verify() {
             co_return Fault(Why::MalformedTrailerError, "The body does not end with the trailer that x-amz-trailer names.");
     }
     if (length_ && decoded_ != *length_) co_return wrongLength();
-    auto digests = co_await sums_.digests();
-    CO_TRY(seal_, verifiedSeal(claimed_, digests));
-    if (wanted_) seal_.checksum = Checksum{*wanted_, digests[*wanted_]};
-    co_return Ok{};
+    co_return co_await finish();
 }
 
 Task<Outcome<std::optional<Element>>> documentOf(Call& call, std::string_view root, bool own_checksum) {
-    Payload payload(call);
-    if (!own_checksum) payload.ignoreChecksumHeaders();
-    const Outcome<std::string> text = co_await textOf(call, payload);
+    Payload payload(call, own_checksum);
+    CO_TRY(const auto length,
+           payload.begin(kMostXmlBytes, Fault(Why::MaxMessageLengthExceeded, "The XML of a request has at most 4 MiB.")));
+    if (call.request.hasBody()) CO_TRY_OK(co_await call.reserve(length.value_or(kMostXmlBytes)));
+    const Outcome<std::string> text = co_await allOf(payload);
     co_await payload.settle();
     CO_TRY_OK(text);
     if (text->empty()) co_return std::optional<Element>();

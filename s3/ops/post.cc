@@ -24,13 +24,10 @@ Task<Outcome<bool>> readInto(FormDecoder& form, Connection& connection, std::siz
 
 Fault formCutOff() { return {Why::MalformedPOSTRequest, "The form ends before its file does."}; }
 
-// `co_await settle()` before it is destroyed.
-class FormFile final : public Upload {
+class FormFile final : public SummedUpload {
 public:
-    FormFile(Call& call, FormDecoder& form, FileSizes sizes, Claimed claimed)
-        : call_(call), form_(form), sizes_(sizes), claimed_(std::move(claimed)), sums_(call.helpers) {
-        sums_.want(Algorithm::kMd5);
-        if (claimed_.checksum) sums_.want(claimed_.checksum->algorithm);
+    FormFile(Call& call, FormDecoder& form, FileSizes sizes, Claimed claimed) : SummedUpload(call), form_(form), sizes_(sizes) {
+        expect(std::move(claimed));
     }
     Task<Outcome<Buffer>> next() override {
         for (bool more = true; more;) {
@@ -39,28 +36,21 @@ public:
             if (size_ > std::min(sizes_.most, kLargestObject))
                 co_return Fault(Why::EntityTooLarge, "The file is larger than the policy allows.");
             if (!piece.empty()) {
-                co_await sums_.add(piece);
+                co_await add(piece);
                 co_return piece;
             }
             CO_TRY(more, co_await readInto(form_, call_.connection, kFileBytesAtOnce));
         }
         if (!form_.hasWholeFile()) co_return formCutOff();
         if (size_ < sizes_.least) co_return Fault(Why::EntityTooSmall, "The file is smaller than the policy allows.");
-        const auto digests = co_await sums_.digests();
-        CO_TRY(seal_, verifiedSeal(claimed_, digests));
+        CO_TRY_OK(co_await finish());
         co_return Buffer();
     }
-    Seal seal() const override { return seal_; }
-    Task<> settle() { return sums_.settle(); }
 
 private:
-    Call& call_;
     FormDecoder& form_;
     const FileSizes sizes_;
-    const Claimed claimed_;
-    Sums sums_;
     u64 size_ = 0;
-    Seal seal_;
 };
 
 // The PUT that the form stands for, so that the same rules say what the gateway understands.

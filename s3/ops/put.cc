@@ -21,42 +21,15 @@ Response responseWith(const Seal& seal) {
     return response;
 }
 
-Answer storePayload(Call& call, Payload& payload) {
-    CO_TRY(NewObject object, newObjectOf(call.request.bucket, call.request.key, call.request.headers));
-    CO_TRY(const auto length, payload.begin(kLargestObject, tooLarge()));
-    if (!length) co_return noLength();
-    CO_TRY(const auto wanted, checksumAskedFor(call.request.headers));
-    if (wanted) CO_TRY_OK(payload.want(wanted->algorithm));
-    object.size = *length;
-    Spool spool(call, payload, length);
-    CO_TRY_OK(co_await storeObject(call.tree, object, spool));
-    co_return responseWith(payload.seal());
-}
-
 Task<Outcome<UploadInfo>> uploadOf(Call& call) {
     return findUpload(call.tree, call.request.bucket, call.request.key, call.request.query.get("uploadId"), 0, 0);
 }
 
-Answer storePayloadAsPart(Call& call, Payload& payload) {
-    CO_TRY(const u32 number, partNumberOf(call.request));
-    CO_TRY(const auto length, payload.begin(kLargestPart, partTooLarge()));
-    if (!length) co_return noLength();
-    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
-    if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(payload.want(wanted->algorithm));
-    Spool spool(call, payload, length);
-    CO_TRY_OK(co_await storePart(call.tree, upload, number, *length, spool));
-    co_return responseWith(payload.seal());
-}
-
-// The bytes of another object. `co_await settle()` before it is destroyed.
-class Copy final : public Upload {
+// The bytes of another object.
+class Copy final : public SummedUpload {
 public:
-    Copy(Call& call, Object& from, Range range, std::optional<Checksum> checksum)
-        : call_(call), from_(from), sums_(call.helpers), rest_(range), told_(call.tree.client.clock.now()) {
-        if (checksum) seal_.checksum = Checksum{checksum->algorithm, {}};
-        sums_.want(Algorithm::kMd5);
-        if (seal_.checksum) sums_.want(seal_.checksum->algorithm);
-    }
+    Copy(Call& call, Object& from, Range range)
+        : SummedUpload(call), from_(from), rest_(range), told_(call.tree.client.clock.now()) {}
     Task<Outcome<Buffer>> next() override {
         if (const Monotonic now = call_.tree.client.clock.now(); now.value - told_.value > kBlankEvery) {
             told_ = now;
@@ -67,27 +40,20 @@ public:
             pieces_.assign(more.rbegin(), more.rend());
         }
         if (pieces_.empty()) {
-            auto digests = co_await sums_.digests();
-            seal_.etag = Seal::ofMd5(digests[Algorithm::kMd5]).etag;
-            if (seal_.checksum) seal_.checksum->digest = digests[seal_.checksum->algorithm];
+            CO_TRY_OK(co_await finish());
             co_return Buffer();
         }
         const Buffer piece = pieces_.back();
         pieces_.pop_back();
-        co_await sums_.add(piece);
+        co_await add(piece);
         co_return piece;
     }
-    Seal seal() const override { return seal_; }
-    Task<> settle() { return sums_.settle(); }
 
 private:
-    Call& call_;
     Object& from_;
-    Sums sums_;
     Range rest_;
     Monotonic told_;
     std::vector<Buffer> pieces_; // the next one is last
-    Seal seal_;
 };
 
 // The header is written like the target of a request.
@@ -127,8 +93,7 @@ Outcome<Range> rangeToCopy(const Request& request, u64 size) {
 Response resultOfCopy(const Seal& seal, Wall modified, std::string_view root = "CopyObjectResult") {
     Xml xml(root);
     xml.add("LastModified", isoDate(modified.value / kSecond)).add("ETag", seal.etag);
-    const std::string name = seal.checksum ? "Checksum" + seal.checksum->name() : "";
-    if (seal.checksum) xml.add(name, seal.checksum->text());
+    if (seal.checksum) xml.add(seal.checksum->element(), seal.checksum->text());
     if (seal.checksum && root == "CopyObjectResult") xml.add("ChecksumType", seal.checksum->type());
     return xml.response();
 }
@@ -151,9 +116,16 @@ Outcome<u32> partNumberOf(const Request& request) {
 
 Answer uploadPart(Call& call) {
     Payload payload(call);
-    const Outcome<Response> response = co_await storePayloadAsPart(call, payload);
+    CO_TRY(const u32 number, partNumberOf(call.request));
+    CO_TRY(const auto length, payload.begin(kLargestPart, partTooLarge()));
+    if (!length) co_return noLength();
+    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
+    if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(payload.want(wanted->algorithm));
+    Spool spool(call, payload, length);
+    const Outcome<> stored = co_await storePart(call.tree, upload, number, *length, spool);
     co_await payload.settle();
-    co_return response;
+    CO_TRY_OK(stored);
+    co_return responseWith(payload.seal());
 }
 
 Answer uploadPartCopy(Call& call) {
@@ -165,7 +137,8 @@ Answer uploadPartCopy(Call& call) {
     if (range.length > kLargestPart) co_return partTooLarge();
     CO_TRY_OK(co_await call.reserve(range.length));
     if (from.reader) from.reader->setReadAhead(range.length / 2);
-    Copy copy(call, from, range, checksumWantedFor(upload));
+    Copy copy(call, from, range);
+    if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(copy.want(wanted->algorithm));
     Spool spool(call, copy, range.length);
     const Outcome<> stored = co_await storePart(call.tree, upload, number, range.length, spool);
     co_await copy.settle();
@@ -175,9 +148,17 @@ Answer uploadPartCopy(Call& call) {
 
 Answer putObject(Call& call) {
     Payload payload(call);
-    const Outcome<Response> response = co_await storePayload(call, payload);
+    CO_TRY(NewObject object, newObjectOf(call.request.bucket, call.request.key, call.request.headers));
+    CO_TRY(const auto length, payload.begin(kLargestObject, tooLarge()));
+    if (!length) co_return noLength();
+    CO_TRY(const auto wanted, checksumAskedFor(call.request.headers));
+    if (wanted) CO_TRY_OK(payload.want(wanted->algorithm));
+    object.size = *length;
+    Spool spool(call, payload, length);
+    const Outcome<Attributes> stored = co_await storeObject(call.tree, object, spool);
     co_await payload.settle();
-    co_return response;
+    CO_TRY_OK(stored);
+    co_return responseWith(payload.seal());
 }
 
 Answer copyObject(Call& call) {
@@ -207,7 +188,8 @@ Answer copyObject(Call& call) {
         co_return resultOfCopy(from.seal, now.mtime);
     }
     CO_TRY_OK(co_await call.reserve(object.size));
-    Copy copy(call, from, {0, object.size}, checksum ? checksum : from.seal.checksum);
+    Copy copy(call, from, {0, object.size});
+    if (const auto& wanted = checksum ? checksum : from.seal.checksum) CO_TRY_OK(copy.want(wanted->algorithm));
     Spool spool(call, copy, object.size);
     const Outcome<Attributes> made = co_await storeObject(call.tree, object, spool);
     co_await copy.settle();

@@ -38,7 +38,8 @@ struct Checksum {
     const char* type() const { return parts == 0 ? "FULL_OBJECT" : "COMPOSITE"; }
     void addTo(Pairs& headers) const;
     std::string header() const;
-    std::string name() const; // "CRC32"
+    std::string name() const;                                   // "CRC32"
+    std::string element() const { return "Checksum" + name(); } // of XML
     // None: that is no such header. The second also gives none for a malformed value.
     static std::optional<Checksum> named(std::string_view header);
     static std::optional<Checksum> parse(std::string_view header, std::string_view base64);
