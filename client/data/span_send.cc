@@ -189,9 +189,7 @@ bool takesNoBlocks(Code code) { return code == Code::ReadOnly || code == Code::S
 
 // A connection keeps its order, so the answer to this question proves that the block has crossed the link.
 Task<> ping(Services& services, std::shared_ptr<Attempt> attempt) {
-    blocks::Info request;
-    request.service = attempt->service;
-    const auto answer = co_await services.ask(attempt->service, request, Buffer(), kCallLimit);
+    const auto answer = co_await services.askInfo(attempt->service, kCallLimit);
     if (answer) attempt->arrived = services.clock().now();
     co_return Ok{};
 }
@@ -371,9 +369,7 @@ Task<> sendBlocks(std::shared_ptr<SpanJob> job) {
 }
 
 u32 wholeOf(const SpanJob& job) {
-    u32 whole = 0;
-    for (const auto& b : job.blocks) whole += b.won != nullptr;
-    return whole;
+    return static_cast<u32>(std::ranges::count_if(job.blocks, [](const BlockJob& b) { return b.won != nullptr; }));
 }
 
 // Blocks are missing. Returns true after a pause if full disks are the reason, and they may have room soon.

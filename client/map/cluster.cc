@@ -12,20 +12,13 @@ constexpr u64 kPollLimit = 30 * kSecond; // the registry answers a waiting quest
 constexpr u64 kCrowdSpreadsOver = 8 * kSecond;
 constexpr u64 kHintEvery = 5 * kSecond, kHintUsed = 10 * kSecond, kHintPause = 200 * kMillisecond;
 
-net::CallerLimits limitsOf(u64 attempt_ns, u64 total_ns) {
-    net::CallerLimits limits;
-    limits.attempt_ns = attempt_ns;
-    limits.total_ns = total_ns;
-    return limits;
-}
-
 } // namespace
 
 Cluster::Cluster(Clock& clock, net::Transport& transport, std::vector<std::string> registry, Random random)
     : clock_(clock),
       anyMember_(*this, random.next()),
-      caller_(clock, transport, *this, ClientId{}, Random(random.next()), limitsOf(2 * kSecond, 3 * kSecond)),
-      poller_(clock, transport, anyMember_, ClientId{}, Random(random.next()), limitsOf(kPollLimit, 1)) {
+      caller_(clock, transport, *this, ClientId{}, Random(random.next()), {.total_ns = 3 * kSecond, .attempt_ns = 2 * kSecond}),
+      poller_(clock, transport, anyMember_, ClientId{}, Random(random.next()), {.total_ns = 1, .attempt_ns = kPollLimit}) {
     for (auto& a : registry) registry_.push_back(net::Address{a});
 }
 

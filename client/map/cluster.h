@@ -33,6 +33,7 @@ struct Service {
     registry::DiskState state{};
     bool up = true; // the registry heard of it lately; true where there is no hint
     u64 capacity = 0, free = 0, used = 0;
+    bool lost() const { return state == registry::DiskState::kDead || state == registry::DiskState::kRemoved; }
 };
 
 class Cluster final : public net::GroupDirectory {

@@ -79,6 +79,10 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
     }
 }
 
+Task<Result<Services::Answer<blocks::Info>>> Services::askInfo(BlockServiceId service, u64 limit_ns) {
+    return ask(service, blocks::Info{service}, Buffer(), limit_ns);
+}
+
 Task<bool> Services::renewKey(BlockId block, bool for_reading) {
     Task<Result<>> renewing = for_reading ? keys_->renewReadKey(block.content) : keys_->renewWriteKey(block);
     const auto renewed = co_await std::move(renewing);
@@ -136,9 +140,7 @@ Task<> Services::askForRoom(BlockServiceId service, u64 bytes) {
     const u64 last_heard = h.room_until.value == 0 ? known->free : std::min(known->free, h.room);
     if (!refused && last_heard >= kNearlyFull + h.written) co_return Ok{};
     h.written = 0;
-    blocks::Info request;
-    request.service = service;
-    const auto answer = co_await ask(service, request, Buffer(), 2 * kSecond);
+    const auto answer = co_await askInfo(service, 2 * kSecond);
     if (!answer || answer->reply.disks.empty()) co_return Ok{};
     // This holds until the registry has given hints that are surely newer.
     h.room = answer->reply.disks[0].free;
@@ -149,9 +151,7 @@ Task<> Services::askForRoom(BlockServiceId service, u64 bytes) {
 
 // Whether one that failed is back, asked at nobody's expense.
 Task<> Services::probe(BlockServiceId service) {
-    blocks::Info request;
-    request.service = service;
-    (void)co_await ask(service, request, Buffer(), 2 * kSecond);
+    (void)co_await askInfo(service, 2 * kSecond);
     Health& h = health_[service.value];
     h.probing = false;
     h.probed = clock_.now();
@@ -171,7 +171,7 @@ bool Services::away(BlockServiceId service) {
     Health& h = health_[service.value];
     const u64 now = clock_.now().value;
     if (h.failures == 0) return false; // the registry did not hear of it: that is worth asking
-    const bool dead = s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
+    const bool dead = s->lost();
     if (now > h.failed.value + std::max(patience_.silent_ns, kFailureCountsAtLeast)) return false;
     const u64 patience = dead || h.givenUp ? 0 : h.refuses ? patience_.refused_ns : patience_.silent_ns;
     if (now - h.failing_since.value < patience) return false;
@@ -188,7 +188,7 @@ void Services::giveUp(BlockServiceId service) {
 bool Services::lost(BlockServiceId service) {
     const Service* s = cluster_.service(service);
     if (!s) return cluster_.wasRemoved(service);
-    return s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
+    return s->lost();
 }
 
 void DiskWait::waits(const std::string& missing) {
@@ -196,20 +196,17 @@ void DiskWait::waits(const std::string& missing) {
     if (since_.value == 0) since_ = now;
     if (told_ || now.value - since_.value < kWaitSaidAfter) return;
     told_ = true;
-    services_.waitBegins(missing);
-}
-
-void Services::waitBegins(const std::string& missing) {
-    if (waits_++ > 0) return;
-    waitsSince_ = clock_.now();
+    if (services_.waits_++ > 0) return;
+    services_.waitsSince_ = services_.clock_.now();
     log::warn("waiting for disks missing=\"{}\"; who waits can be interrupted", missing);
-    if (waitingTold_) waitingTold_(missing);
+    if (services_.waitingTold_) services_.waitingTold_(missing);
 }
 
-void Services::waitEnds() {
-    if (--waits_ > 0) return;
-    log::info("nobody waits for disks any more seconds={}", (clock_.now().value - waitsSince_.value) / kSecond);
-    if (waitingTold_) waitingTold_("");
+DiskWait::~DiskWait() {
+    if (!told_ || --services_.waits_ > 0) return;
+    log::info("nobody waits for disks any more seconds={}",
+              (services_.clock_.now().value - services_.waitsSince_.value) / kSecond);
+    if (services_.waitingTold_) services_.waitingTold_("");
 }
 
 std::string Services::describe(BlockServiceId service) {
@@ -222,7 +219,7 @@ std::string Services::describe(BlockServiceId service) {
 bool Services::doubtful(BlockServiceId service) {
     const Service* s = cluster_.service(service);
     if (!s || s->address.text.empty()) return true;
-    const bool down = !s->up || s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
+    const bool down = !s->up || s->lost();
     auto found = health_.find(service.value);
     if (found != health_.end()) {
         Health& h = found->second;

@@ -65,6 +65,8 @@ public:
         co_return answer;
     }
 
+    Task<Result<Answer<blocks::Info>>> askInfo(BlockServiceId service, u64 limit_ns);
+
     // Not to be asked if there are others: it failed lately, or the map says that it is gone.
     bool doubtful(BlockServiceId service);
     // Doubtful for longer than patience lasts, or the map says that it is dead. It is probed every second.
@@ -134,8 +136,6 @@ public:
 
 private:
     friend class DiskWait;
-    void waitBegins(const std::string& missing);
-    void waitEnds();
 
     struct Health {
         u32 failures = 0;     // in a row
@@ -198,9 +198,7 @@ private:
 class DiskWait {
 public:
     explicit DiskWait(Services& services) : services_(services) {}
-    ~DiskWait() {
-        if (told_) services_.waitEnds();
-    }
+    ~DiskWait();
     DiskWait(const DiskWait&) = delete;
     // Before each time that it is waited.
     void waits(const std::string& missing);
