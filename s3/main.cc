@@ -8,8 +8,8 @@
 #include "core/base/flags.h"
 #include "core/base/log.h"
 #include "core/base/machine.h"
+#include "core/base/text.h"
 #include "core/net/sockets/socket.h"
-#include "s3/protocol/text.h"
 #include "s3/server/worker.h"
 
 using namespace skua;
@@ -66,7 +66,7 @@ public:
             TRY(gateway_.certificate,
                 s3::loadCertificate(options_.certificate, options_.key.empty() ? options_.certificate : options_.key));
         }
-        gateway_.domain = s3::lowered(options_.domain);
+        gateway_.domain = lowered(options_.domain);
         gateway_.spool_folder = options_.spool;
         if (::access(options_.spool.c_str(), W_OK | X_OK) != 0)
             log::warn("cannot write to --spool, so uploads that do not fit into memory get SlowDown folder={}", options_.spool);
