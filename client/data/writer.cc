@@ -17,9 +17,6 @@ constexpr u32 kRenewals = 100;            // each takes an hour in which the sha
 FileWriter::FileWriter(Client& client, Policy policy, ShardId shard)
     : client_(client), policy_(std::move(policy)), shard_(shard) {}
 
-FileWriter::FileWriter(Client& client, Policy policy, NewId id)
-    : client_(client), policy_(std::move(policy)), shard_(id.from->shard), id_(std::move(id)), begun_(true) {}
-
 FileWriter::FileWriter(Client& client, Policy policy, Part part)
     : client_(client), policy_(std::move(policy)), shard_(part.content.shard()), part_(part), streaming_(true) {}
 

@@ -29,8 +29,6 @@ class FileWriter {
 public:
     // The content will live in `shard`: that of the directory (new file) or of the inode (SetContent).
     FileWriter(Client& client, Policy policy, ShardId shard);
-    // Under an id that was taken before, whose content is not used yet.
-    FileWriter(Client& client, Policy policy, NewId id);
     // For a part of a content that exists, from `offset` on. It keeps nothing inline, stages nothing, and cannot renew().
     struct Part {
         ContentId content;
