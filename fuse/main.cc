@@ -339,7 +339,6 @@ int serveMount(Settings& settings) {
     SessionOptions how;
     how.io_uring = wanted.transport != MountOptions::Transport::kDevFuse;
     how.depth = wanted.depth;
-    how.zero_copy = wanted.zero_copy;
     auto session = Session::make(ring, (*process)->loops(), args, operations(), &mount, settings.mountpoint, how);
     fuse_opt_free_args(&args);
     if (!session) return fail(settings, session.error());
@@ -363,8 +362,7 @@ int serveMount(Settings& settings) {
     Guard guard((*session)->number());
     Control control(ring, mount, **session);
     if (settings.background) leaveCallersOutput();
-    log::info("mounted at={} transport={} zero_copy_queues={} version={}", settings.mountpoint, (*session)->transport(),
-              (*session)->zeroCopyQueues(), kRelease);
+    log::info("mounted at={} transport={} version={}", settings.mountpoint, (*session)->transport(), kRelease);
     tell(settings, std::string("ok transport=") + (*session)->transport());
     mount.startBackground();
     const client::KeyWarnings key_warnings(**process);

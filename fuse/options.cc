@@ -49,7 +49,7 @@ Switches switchesOf(MountOptions& o) {
     return {
         {"io_uring", [&o](bool on) { o.transport = on ? Transport::kIoUring : Transport::kDevFuse; }},
         {"dev_fuse", [&o](bool on) { o.transport = on ? Transport::kDevFuse : Transport::kAutomatic; }},
-        {"zero_copy", [&o](bool on) { o.zero_copy = on; }},
+        {"zero_copy", [](bool) {}}, // Lines in /etc/fstab may have it.
         {"pin", [&o](bool on) { o.pin = on; }},
         {"allow_other", [&o](bool on) { o.allow_other = on, o.owner_only = !on; }},
         {"remount", [&o](bool on) { o.remount = on; }},
@@ -172,7 +172,7 @@ std::string optionHelp() {
            "  direct_read_mib=N   files of at least N MiB are read without the page cache, which is faster for reading\n"
            "                      them once in large pieces, and slower for small or repeated reads (default: off)\n"
            "  io_uring, dev_fuse  how the kernel passes requests (default: io_uring, if it is available)\n"
-           "  zero_copy=no        a mount with one loop copies reads twice, as before Linux 7.3\n"
+           "  zero_copy           accepted, but without effect\n"
            "  depth=N             requests at the same time per queue, 1 to 1024 (default: 32)\n"
            "  loops=N             event loops that move data, 1 to 64 (default: one for every two processors, at most 8)\n"
            "  pin                 keeps the driver's main thread on one processor\n"

@@ -14,8 +14,7 @@ struct MountOptions : vfs::Options {
     unsigned depth = 32; // requests in flight per queue
     unsigned loops = 0;  // as in ProcessOptions
     u64 names_mib = 256; // node_limit.h
-    bool zero_copy = true;
-    bool pin = false; // the main loop, to one CPU
+    bool pin = false;    // the main loop, to one CPU
     double entry_timeout = 1, negative_timeout = 0;
     bool remount = false; // a mount that is there gets other flags of the kernel's (remount.h)
     bool allow_other = false;

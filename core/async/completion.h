@@ -1,7 +1,7 @@
 // What an SQE's user_data points at, and who else may live on a ring.
 //
 // Every CQE of a Ring whose user_data is not null is handed to the Completion there, on the ring's
-// thread. A Guest fills SQEs of its own (Ring::raw()) with its own Completions; FUSE's queues do.
+// thread. A Guest fills SQEs of its own (Ring::freeEntry()) with its own Completions; FUSE's queues do.
 #pragma once
 
 #include "core/base/types.h"

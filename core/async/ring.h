@@ -83,9 +83,8 @@ public:
     Wall wall() override;
 
     // --- guests ------------------------------------------------------------------------------------
-    // Without io_uring, entry() takes only the operations that this class offers, and raw() must not be used.
+    // Without io_uring, entry() takes only the operations that this class offers.
     bool hasIoUring() const { return open_; }
-    io_uring& raw() { return ring_; }
     // An entry if one is free without submitting, else nullptr.
     io_uring_sqe* freeEntry();
     void addGuest(Guest& guest) { guests_.push_back(&guest); }

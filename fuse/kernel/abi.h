@@ -1,6 +1,5 @@
 // What the kernel and a driver say to each other beyond Debian 12's <linux/fuse.h>, which is FUSE protocol 7.38: statx (7.39,
-// Linux 6.6), io_uring (7.42, Linux 6.14), and zero-copy (7.46, Linux 7.3). Declared from the documented interface; the sizes are
-// checked below.
+// Linux 6.6) and io_uring (7.42, Linux 6.14). Declared from the documented interface; the sizes are checked below.
 //
 // TMPFILE (7.37) is a CREATE whose name is "/".
 //
@@ -20,9 +19,6 @@
 // The SQE is 128 bytes (IORING_SETUP_SQE128): IORING_OP_URING_CMD on the /dev/fuse fd, cmd_op one of
 // the two below, CommandArgs in `cmd`; REGISTER also has addr = iovec[2]{header, payload}, len = 2.
 // Its CQE says 0: a request is in the buffers; -ENOTCONN or another error: the entry is ours again.
-//
-// For zero-copy, ADD_QUEUE and ADD_BUFPOOL come first. Entries then have no payload buffer but a slot, and EntryInfo says where
-// in the pool a request's payload is. A file asks for zero-copy in the answer to its OPEN.
 #pragma once
 
 #include <linux/fuse.h>
@@ -32,10 +28,7 @@
 namespace skua::fuse::abi {
 
 inline constexpr u32 kOverIoUring = 1u << (41 - 32); // in flags2 of INIT, offered and accepted
-inline constexpr u32 kHasPools = 1u << (43 - 32);    // in flags2 of INIT, offered
-inline constexpr u32 kRegister = 1, kCommitAndFetch = 2, kAddQueue = 3, kAddPool = 4;
-inline constexpr u64 kZeroCopyQueue = 1, kZeroCopyRequest = 1; // in the flags of ADD_QUEUE; of EntryInfo
-inline constexpr u32 kZeroCopyFile = 1u << 8;                  // in open_flags
+inline constexpr u32 kRegister = 1, kCommitAndFetch = 2;
 
 // A notification (7.45, Linux 6.18): the kernel forgets those of the inodes that nobody uses. Their numbers follow the struct.
 inline constexpr i32 kNotifyPrune = 9;
@@ -48,7 +41,7 @@ struct EntryInfo {
     u64 flags;
     u64 commitId; // of the request; goes back in CommandArgs
     u32 payloadSize;
-    u32 inPool;
+    u32 padding;
     u64 reserved;
 };
 struct EntryHeader {
@@ -61,10 +54,8 @@ struct CommandArgs {
     u64 commitId; // 0 for REGISTER
     u16 queue;    // the CPU whose requests these are, below the number of possible CPUs
     u8 padding[6];
-    u64 poolOrSlot; // the pool's address for ADD_BUFPOOL; the entry's slot for REGISTER
-    u32 poolBytes, reserved;
 };
-static_assert(sizeof(EntryInfo) == 32 && sizeof(EntryHeader) == 288 && sizeof(CommandArgs) == 40);
+static_assert(sizeof(EntryInfo) == 32 && sizeof(EntryHeader) == 288 && sizeof(CommandArgs) == 24);
 static_assert(offsetof(EntryHeader, info) == 256 && offsetof(CommandArgs, queue) == 16);
 
 inline constexpr u32 kTmpfile = 51, kStatx = 52; // opcodes

@@ -1,6 +1,5 @@
 #include "fuse/kernel/queue.h"
 
-#include <fcntl.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/mman.h>
@@ -66,10 +65,7 @@ Queue::Asked askedOf(fuse_in_header& in, const std::byte* body) {
 struct Queue::Entry final : Completion {
     enum class State { Waiting, Lent, Idle, Handling, Writing, Gone };
 
-    Entry(Queue& q, EntryHeader& h, std::byte* memory, State s, u16 n)
-        : queue(q), header(h), payload(memory + kHeaderPage), slot(n), state(s) {
-        if (queue.pool_) buffers[1] = {};
-    }
+    Entry(Queue& q, EntryHeader& h, std::byte* memory, State s) : queue(q), header(h), payload(memory + kHeaderPage), state(s) {}
 
     // On any thread.
     void describe(io_uring_sqe* sqe, Completion& then) const {
@@ -78,7 +74,6 @@ struct Queue::Entry final : Completion {
         CommandArgs args{};
         args.commitId = commitId;
         args.queue = queue.number_;
-        if (queue.pool_ && !registered) args.poolOrSlot = slot;
         std::memcpy(reinterpret_cast<std::byte*>(sqe) + offsetof(io_uring_sqe, cmd), &args, sizeof args);
         if (registered) {
             sqe->cmd_op = kCommitAndFetch;
@@ -120,13 +115,8 @@ struct Queue::Entry final : Completion {
         std::byte* at = payload - operation - sizeof in;
         std::memcpy(at, &in, sizeof in);
         std::memcpy(at + sizeof in, header.operation, operation);
-        if (queue.pool_ && in.opcode != FUSE_WRITE) std::memcpy(payload, kernelPayload(), header.info.payloadSize);
         dispatch(at, in.len);
     }
-
-    // Where the kernel has put the request's payload, and looks for that of the reply.
-    std::byte* kernelPayload() const { return queue.pool_ ? queue.pool_ + header.info.inPool : payload; }
-    bool zeroCopy() const { return queue.pool_ && (header.info.flags & kZeroCopyRequest); }
 
     // False: nothing more to read now.
     bool readDevice() {
@@ -153,10 +143,7 @@ struct Queue::Entry final : Completion {
         }
         in.unique = tag();
         being = askedOf(in, at + sizeof in);
-        if (registered && queue.pool_ && in.opcode == FUSE_WRITE) being.written = reinterpret_cast<const char*>(kernelPayload());
         opcode = in.opcode;
-        // Zero-copy would hide the bytes of a WRITE from the driver, so it is only for files that are open for buffered reading.
-        opensToRead = opcode == FUSE_OPEN && (bodyOf<fuse_open_in>(at + sizeof in).flags & (O_ACCMODE | O_DIRECT)) == O_RDONLY;
         begun = queue.session_.ring_.now().value;
         const bool answered = in.opcode != FUSE_FORGET && in.opcode != FUSE_BATCH_FORGET;
         feed(at, size);
@@ -196,29 +183,13 @@ struct Queue::Entry final : Completion {
         CHECK(out.len - sizeof out <= session.payload_);
         std::memcpy(header.inOut, &out, sizeof out);
         header.info.payloadSize = static_cast<u32>(out.len - sizeof out);
-        if (zeroCopy()) return answerInPages({iov + 1, iov + count}), size;
         if (large && replying) return commitOnLoop(*replying), size;
-        if (opensToRead && out.error == 0 && session.zeroCopyQueues() > 0) {
-            u32& flags = static_cast<fuse_open_out*>(iov[1].iov_base)->open_flags;
-            if (!(flags & FOPEN_DIRECT_IO)) flags |= kZeroCopyFile;
-        }
-        std::byte* at = kernelPayload();
+        std::byte* at = payload;
         for (int i = 1; i < count; at += iov[i++].iov_len)
             if (iov[i].iov_len > 0 && iov[i].iov_base != at) std::memmove(at, iov[i].iov_base, iov[i].iov_len);
         if (large) commitOnLoop({});
         else release();
         return size;
-    }
-
-    void answerInPages(std::span<const iovec> bytes) {
-        Session& session = queue.session_;
-        // A program can still switch to direct reads with fcntl(), so nothing is filled after an abort (zero_copy.h).
-        if (!session.connected() || !session.zeroCopy_.fill(session.ring_, slot, bytes)) {
-            const fuse_out_header failed{sizeof failed, -EIO, kernelUnique};
-            std::memcpy(header.inOut, &failed, sizeof failed);
-            header.info.payloadSize = 0;
-        }
-        release();
     }
 
     // `parts` are still to be copied into the payload. The main loop releases them, because it keeps their account.
@@ -265,9 +236,8 @@ struct Queue::Entry final : Completion {
     Queue& queue;
     EntryHeader& header;
     std::byte* const payload;
-    const u16 slot; // in the buffer table, for zero-copy
     State state;
-    bool registered = false, opensToRead = false;
+    bool registered = false;
     u64 commitId = 0, kernelUnique = 0;
     u64 begun = 0; // when it came
     u32 opcode = 0;
@@ -282,7 +252,7 @@ struct Queue::Entry final : Completion {
     iovec buffers[2] = {{&header, sizeof header}, {payload, queue.session_.payload_}};
 };
 
-Queue::Queue(Session& session, u16 number) : session_(session), number_(number), pool_(session.zeroCopy_.poolOf(number)) {
+Queue::Queue(Session& session, u16 number) : session_(session), number_(number) {
     const bool uring = session.overIoUring_;
     // Over io_uring, queue 0 reads besides what still comes by /dev/fuse: it needs one more buffer.
     const unsigned places = session.options_.depth + kPlacesForLocks, count = places + (uring && number == 0);
@@ -297,7 +267,7 @@ Queue::Queue(Session& session, u16 number) : session_(session), number_(number),
     for (unsigned i = 0; i < count; i++) {
         const bool lent = uring && i < places;
         entries_.emplace_back(*this, headers_[i], static_cast<std::byte*>(memory_) + i * stride,
-                              lent ? Entry::State::Waiting : Entry::State::Idle, static_cast<u16>(number * places + i));
+                              lent ? Entry::State::Waiting : Entry::State::Idle);
         (lent ? toLend_ : idle_).push_back(&entries_.back());
     }
     session_.ring_.addGuest(*this);

@@ -43,10 +43,9 @@ public:
         bool takes_privileges = false; // the caller has no CAP_FSETID: setuid and setgid go
         bool statx = false;            // GETATTR, to be answered with an abi::StatxOut
         u64 ino = 0;
-        bool closes = false;           // FLUSH
-        bool writes_back = false;      // a WRITE of pages that were changed through a mapping
-        bool repeatable = false;       // it does no harm if the program makes its call again
-        const char* written = nullptr; // the bytes of a WRITE, if they are not where libfuse says
+        bool closes = false;      // FLUSH
+        bool writes_back = false; // a WRITE of pages that were changed through a mapping
+        bool repeatable = false;  // it does no harm if the program makes its call again
     };
     static const Asked& asked();
     // Calls `reply`, which answers a READ with just these buffers. They must not change, and may be held beyond the call.
@@ -78,7 +77,6 @@ private:
 
     Session& session_;
     const u16 number_;
-    std::byte* const pool_; // null: no zero-copy
     std::unique_ptr<abi::EntryHeader[]> headers_;
     void* memory_ = nullptr; // of the payloads; used as it is touched
     std::size_t memorySize_ = 0;

@@ -47,8 +47,6 @@ Result<std::unique_ptr<Session>> Session::make(Ring& ring, Loops& loops, fuse_ar
     TRY_OK(session->init());
     // No request comes before every queue has been prepared and submitted once.
     const u16 queues = session->overIoUring_ ? possibleCpus() : u16{1};
-    if (options.zero_copy && session->overIoUring_ && session->offersPools_ && !loops.takes(Loops::kWorthBytes))
-        session->zeroCopy_.begin(ring, session->device_, {queues, options.depth + kPlacesForLocks, session->payload_});
     for (u16 n = 0; n < queues; n++) session->queues_.push_back(std::make_unique<Queue>(*session, n));
     return session;
 }
@@ -151,7 +149,6 @@ Result<> Session::init() {
     if (header.opcode != FUSE_INIT) return Error(Code::Io, "the kernel's first request is not INIT");
     overIoUring_ =
         options_.io_uring && ring_.hasIoUring() && (in.flags & FUSE_INIT_EXT) && (in.flags2 & kOverIoUring) && possibleCpus() > 0;
-    offersPools_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kHasPools);
     offersKillPriv_ = in.flags & kHandleKillPrivV2;
     offersParallel_ = in.flags & FUSE_PARALLEL_DIROPS;
     directIo_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kDirectIoAllowMmap);

@@ -21,7 +21,6 @@
 #include "core/async/loops.h"
 #include "core/base/result.h"
 #include "fuse/kernel/queue.h"
-#include "fuse/kernel/zero_copy.h"
 #include "fuse/metrics.h"
 
 namespace skua::fuse {
@@ -31,9 +30,8 @@ namespace skua::fuse {
 inline constexpr unsigned kPlacesForLocks = 256;
 
 struct SessionOptions {
-    bool zero_copy = true; // where the kernel allows it
-    bool io_uring = true;  // false: /dev/fuse even where the kernel offers more
-    unsigned depth = 64;   // requests in flight per queue; memory is used as it is touched
+    bool io_uring = true; // false: /dev/fuse even where the kernel offers more
+    unsigned depth = 64;  // requests in flight per queue; memory is used as it is touched
 };
 
 class Session {
@@ -47,7 +45,6 @@ public:
     Session(const Session&) = delete;
 
     bool overIoUring() const { return overIoUring_; }
-    std::size_t zeroCopyQueues() const { return zeroCopy_.queues(); }
     fuse_session* raw() { return se_; }
     bool directIo() const { return directIo_; } // files that are open so can be mapped too
     const char* transport() const { return overIoUring_ ? "io_uring" : "dev_fuse"; }
@@ -104,8 +101,6 @@ private:
     fuse_session* se_ = nullptr;
     int device_ = -1; // ours, so that libfuse closing its own at unmount() changes nothing
     bool overIoUring_ = false, offersKillPriv_ = false, offersParallel_ = false, directIo_ = false, expiresNames_ = false;
-    bool offersPools_ = false;
-    ZeroCopy zeroCopy_;
     u64 initUnique_ = 0;
     std::size_t payload_ = 0; // the largest that a request or a reply can be, less its header
     std::vector<std::unique_ptr<Queue>> queues_;

@@ -74,7 +74,6 @@ void onRead(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_inf
 
 void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t offset, fuse_file_info* fi) {
     FileHandle& handle = handleOf(*fi);
-    if (Queue::asked().written) bytes = Queue::asked().written;
     vfs::File::Write what{static_cast<u64>(offset), {reinterpret_cast<const u8*>(bytes), size}};
     what.append = handle.appends() && !fi->writepage;
     what.continues = what.append && mayContinue(what.offset, size, !handle.direct() && !handle.uncached);

@@ -12,7 +12,7 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "names", "writes", "loops", "zero-copy", "tls", "keys", "s3", "snapshots", "programs", "idle", "growth", "sim"]
+PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "names", "writes", "loops", "tls", "keys", "s3", "snapshots", "programs", "idle", "growth", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
@@ -304,8 +304,6 @@ def main():
         old_names.bench(record, args.quick)
     if "loops" in only:
         loops.bench(record, args.quick)
-    if "zero-copy" in only:
-        large_files.bench_zero_copy(record, args.quick)
     if "tls" in only:
         encryption.bench(record, args.quick)
     if "keys" in only:

@@ -133,20 +133,6 @@ def bench_large(record, raw_disk, quick):
         print("the same dd reads " + ", ".join(f"{what} at {median(rates):.0f} MB/s" for what, rates in others.items()))
 
 
-def bench_zero_copy(record, quick):
-    mib = 128 if quick else 1024
-    with cluster_without_cache(disks=8, shards=2) as c:
-        mounts = [c.another_mount(option, "loops=1") for option in ("zero_copy", "zero_copy=no")]
-        write_file(f"{mounts[0]}/file", mib)
-        rounds = []
-        for _ in range(1 if quick else 7):
-            for mount in mounts:
-                uncache(f"{mount}/file")
-            rounds.append([transfer(c, mib, "dd", f"if={m}/file", "of=/dev/null", "bs=1M", mount=m)[1]["mount"] for m in mounts])
-    zero, copied = map(median, zip(*rounds))
-    record("the mount's processor time for reading, zero-copy / without", zero / copied, "x", "< 1", zero < copied, f"{zero:.2f} s/GiB, without {copied:.2f}")
-
-
 def random_reads(path, mib, threads, most_seconds=2):
     """Reads per second. Each thread has its own part of the file, and no page is read twice."""
     uncache(path)

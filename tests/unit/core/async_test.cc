@@ -285,7 +285,7 @@ TEST_P(AnyRing, HasGuests) {
 
 TEST(Ring, GivesEntriesWithoutWhatWasInThemBefore) {
     auto ring = Ring::makeOrExit({.entries = 4, .sqe128 = true});
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < 20; i++) { // entry() submits a full queue, and then uses its entries again
         io_uring_sqe* e = ring->entry();
         const auto* bytes = reinterpret_cast<const unsigned char*>(e);
         EXPECT_TRUE(std::all_of(bytes, bytes + 2 * sizeof *e, [](unsigned char b) { return b == 0; })) << i;
@@ -293,7 +293,6 @@ TEST(Ring, GivesEntriesWithoutWhatWasInThemBefore) {
         io_uring_prep_nop(e);
         io_uring_sqe_set_data(e, nullptr);
         e->flags = 0;
-        io_uring_submit(&ring->raw());
     }
 }
 
