@@ -1,10 +1,10 @@
 #include "client/api/engine.h"
 
 #include <unistd.h>
-#include <csignal>
 #include <fstream>
 #include <thread>
 #include "client/api/kept_memory.h"
+#include "core/async/thread_pool.h"
 
 namespace skua::api {
 
@@ -42,13 +42,10 @@ vfs::Caller Engine::caller() const { return {::geteuid(), ::getegid(), pid_, uma
 
 std::shared_ptr<Engine> Engine::start(client::ProcessOptions options) {
     std::shared_ptr<Engine> engine(new Engine());
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
+    const SignalsBlocked blocked;
     try {
         std::thread([engine, options = std::move(options)] { engine->run(options); }).detach();
     } catch (const std::system_error& e) { engine->end_ = noThread(e); }
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
     return engine;
 }
 

@@ -16,6 +16,14 @@ protected:
     ~Completion() = default;
 };
 
+// Hands the result to a member function.
+template <class Owner, void (Owner::*Member)(int)>
+struct MemberCompletion final : Completion {
+    explicit MemberCompletion(Owner& o) : owner(o) {}
+    void complete(int result) override { (owner.*Member)(result); }
+    Owner& owner;
+};
+
 struct Guest {
     // Called before each submission, on the ring's thread: put what there is to say into free SQEs.
     // What finds none is said the next time. Never submits.

@@ -1,9 +1,9 @@
 #include "core/async/loops.h"
 
 #include <pthread.h>
-#include <csignal>
 #include <cstring>
 #include <future>
+#include "core/async/thread_pool.h"
 #include "core/base/log.h"
 
 namespace skua {
@@ -11,7 +11,7 @@ namespace skua {
 // One thread and its ring.
 class Loops::Loop {
 public:
-    Loop(const std::string& name, RingOptions options) : name_(name.substr(0, kLongestName)), options_(options) {}
+    Loop(const std::string& name, RingOptions options) : name_(name.substr(0, kLongestThreadName)), options_(options) {}
     ~Loop() {
         if (!thread_) return;
         if (ring_) ring_->post([this] { leaving_ = true; });
@@ -22,12 +22,9 @@ public:
     Result<> start() {
         const auto serve = [](void* self) -> void* { return static_cast<Loop*>(self)->serve(), nullptr; };
         auto result = started_.get_future();
-        sigset_t all, before; // signals are for the main loop
-        sigfillset(&all);
-        pthread_sigmask(SIG_BLOCK, &all, &before);
+        const SignalsBlocked blocked; // signals are for the main loop
         pthread_t thread{};
         const int error = pthread_create(&thread, nullptr, serve, this);
-        pthread_sigmask(SIG_SETMASK, &before, nullptr);
         if (error != 0) return Error(Code::Unavailable, std::string("a thread cannot be started: ") + std::strerror(error));
         thread_ = thread;
         return result.get();
@@ -35,8 +32,6 @@ public:
     Ring& ring() const { return *ring_; }
 
 private:
-    static constexpr std::size_t kLongestName = 15;
-
     void serve() {
         pthread_setname_np(pthread_self(), name_.c_str());
         const auto ring = Ring::make(options_);

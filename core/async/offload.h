@@ -6,15 +6,11 @@
 // Belongs to the ring's thread; the destructor waits for what runs and must find nothing awaited.
 #pragma once
 
-#include <condition_variable>
 #include <coroutine>
-#include <deque>
 #include <functional>
-#include <mutex>
 #include <string>
-#include <thread>
-#include <vector>
 #include "core/async/ring.h"
+#include "core/async/thread_pool.h"
 
 namespace skua {
 
@@ -44,16 +40,9 @@ public:
     Job run(std::function<void()> f) { return Job(*this, std::move(f)); }
 
 private:
-    void work();
     void deliver(); // on the ring's thread
 
-    Ring& ring_;
-    std::mutex lock_;
-    std::condition_variable more_;
-    std::deque<Job*> waiting_;   // guarded by lock_
-    std::vector<Job*> finished_; // guarded by lock_
-    bool stopping_ = false;      // guarded by lock_
-    std::vector<std::thread> threads_;
+    ThreadPool<Job*> threads_;
 };
 
 } // namespace skua

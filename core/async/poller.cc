@@ -11,12 +11,8 @@
 #include <unistd.h>
 #include <algorithm>
 #include <array>
-#include <condition_variable>
-#include <csignal>
-#include <mutex>
 #include <optional>
 #include <span>
-#include <thread>
 #include "core/async/operation.h"
 
 namespace skua {
@@ -157,87 +153,18 @@ private:
     }
 };
 
-// Starts a thread whenever a job finds none idle. bell() is readable while there are finished jobs.
-class Poller::Threads {
-public:
-    Threads() : bell_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
-    Threads(const Threads&) = delete;
-    ~Threads() {
-        {
-            const std::lock_guard hold(lock_);
-            stopping_ = true;
-        }
-        more_.notify_all();
-        for (std::thread& thread : threads_) thread.join();
-        if (bell_ >= 0) ::close(bell_);
-    }
-    int bell() const { return bell_; }
-
-    void add(JobPtr job) {
-        const std::lock_guard hold(lock_);
-        queue_.push_back(std::move(job));
-        if (queue_.size() > idle_ && threads_.size() < kMostThreads) grow();
-        if (threads_.empty()) runFirst(nullptr);
-        more_.notify_one();
-    }
-    std::vector<JobPtr> takeFinished() {
-        eventfd_t rung = 0;
-        ::eventfd_read(bell_, &rung);
-        const std::lock_guard hold(lock_);
-        return std::exchange(finished_, {});
-    }
-
-private:
-    void grow() {
-        sigset_t all, before;
-        sigfillset(&all);
-        pthread_sigmask(SIG_BLOCK, &all, &before);
-        try {
-            threads_.emplace_back([this] { work(); });
-        } catch (const std::system_error&) { // NOLINT(bugprone-empty-catch): the threads that exist do the work
-        }
-        pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    }
-    void runFirst(std::unique_lock<std::mutex>* held) {
-        JobPtr job = std::move(queue_.front());
-        queue_.pop_front();
-        if (held) held->unlock();
-        job->result = transfer(job->entry);
-        if (held) held->lock();
-        finished_.push_back(std::move(job));
-        if (finished_.size() == 1) ::eventfd_write(bell_, 1);
-    }
-    void work() {
-        pthread_setname_np(pthread_self(), "files");
-        std::unique_lock hold(lock_);
-        for (;;) {
-            idle_++;
-            more_.wait(hold, [this] { return stopping_ || !queue_.empty(); });
-            idle_--;
-            if (stopping_) return;
-            runFirst(&hold);
-        }
-    }
-
-    const int bell_;
-    std::vector<std::thread> threads_;
-    std::mutex lock_; // guards all that follows
-    std::condition_variable more_;
-    std::deque<JobPtr> queue_;
-    std::vector<JobPtr> finished_;
-    std::size_t idle_ = 0;
-    bool stopping_ = false;
-};
-
 Poller::Poller()
     : epoll_(::epoll_create1(EPOLL_CLOEXEC)),
       timer_(::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK)),
-      threads_(std::make_unique<Threads>()) {}
+      bell_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      threads_(
+          "files", kMostThreads, [](JobPtr& job) { job->result = transfer(job->entry); }, [this] { ::eventfd_write(bell_, 1); }) {
+}
 
 Result<std::unique_ptr<Poller>> Poller::make() {
     std::unique_ptr<Poller> poller(new Poller());
-    if (poller->epoll_ < 0 || poller->timer_ < 0 || poller->threads_->bell() < 0) return kernelError(-errno, "event loop");
-    for (const int fd : {poller->timer_, poller->threads_->bell()}) {
+    if (poller->epoll_ < 0 || poller->timer_ < 0 || poller->bell_ < 0) return kernelError(-errno, "event loop");
+    for (const int fd : {poller->timer_, poller->bell_}) {
         epoll_event event{EPOLLIN, {.fd = fd}};
         if (::epoll_ctl(poller->epoll_, EPOLL_CTL_ADD, fd, &event) != 0) return kernelError(-errno, "event loop");
     }
@@ -245,7 +172,8 @@ Result<std::unique_ptr<Poller>> Poller::make() {
 }
 
 Poller::~Poller() {
-    for (const int fd : {epoll_, timer_})
+    threads_.stop();
+    for (const int fd : {epoll_, timer_, bell_})
         if (fd >= 0) ::close(fd);
 }
 
@@ -268,7 +196,7 @@ Poller::JobPtr Poller::takeEntry() {
 void Poller::start(JobPtr job) {
     const int fd = job->entry.fd;
     if (job->entry.opcode == IORING_OP_ASYNC_CANCEL) return finish(std::move(job), cancel(fd));
-    if (blocks(job->entry)) return threads_->add(std::move(job));
+    if (blocks(job->entry)) return threads_.add(std::move(job));
     if (const auto result = job->attempt()) return finish(std::move(job), *result);
     if (job->limit != kNever) job->inLimits = limits_.emplace(job->limit, job.get());
     waiting_[fd].push_back(std::move(job));
@@ -324,7 +252,7 @@ void Poller::expire() {
     }
 }
 
-bool Poller::run(u64 until) {
+void Poller::run(u64 until) {
     while (!entries_.empty()) start(takeEntry());
     if (!limits_.empty()) until = std::min(until, limits_.begin()->first);
     const bool sleeps = until != 0 && results_.empty();
@@ -341,8 +269,10 @@ bool Poller::run(u64 until) {
         if (event.data.fd == timer_) {
             u64 rung = 0;
             if (::read(timer_, &rung, sizeof rung) > 0) timerSetTo_ = kNever;
-        } else if (event.data.fd == threads_->bell()) {
-            for (JobPtr& job : threads_->takeFinished()) {
+        } else if (event.data.fd == bell_) {
+            eventfd_t rung = 0;
+            ::eventfd_read(bell_, &rung);
+            for (JobPtr& job : threads_.takeFinished()) {
                 const int result = job->result;
                 finish(std::move(job), result);
             }
@@ -351,7 +281,6 @@ bool Poller::run(u64 until) {
         }
     }
     expire();
-    return sleeps;
 }
 
 unsigned Poller::reap() {

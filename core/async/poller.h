@@ -14,6 +14,7 @@
 #include <memory>
 #include <unordered_map>
 #include <vector>
+#include "core/async/thread_pool.h"
 #include "core/base/result.h"
 
 namespace skua {
@@ -30,14 +31,13 @@ public:
 
     // A blank entry, which the next run() starts.
     io_uring_sqe* entry() { return &entries_.emplace_back(); }
-    // Starts the new entries, and waits until one operation has finished or CLOCK_BOOTTIME shows `until`. True: it slept.
-    bool run(u64 until);
+    // Starts the new entries, and waits until one operation has finished or CLOCK_BOOTTIME shows `until`.
+    void run(u64 until);
     // Hands the results to their Completions, and returns how many there were.
     unsigned reap();
 
 private:
     struct Job;
-    class Threads;
     using JobPtr = std::unique_ptr<Job>;
 
     Poller();
@@ -49,13 +49,13 @@ private:
     int cancel(int fd);
     void expire();
 
-    int epoll_ = -1, timer_ = -1;
+    const int epoll_, timer_, bell_; // The bell is readable while the threads have finished jobs.
     u64 timerSetTo_ = kNever;
     std::deque<io_uring_sqe> entries_;
     std::unordered_map<int, std::list<JobPtr>> waiting_; // by descriptor, the oldest first
     std::multimap<u64, Job*> limits_;
     std::vector<std::pair<u64, int>> results_; // user_data and result
-    std::unique_ptr<Threads> threads_;
+    ThreadPool<JobPtr> threads_;
 };
 
 } // namespace skua

@@ -37,9 +37,11 @@ void relax() {
 }
 
 // liburing sets every field of an entry up to 2.5; later it leaves those alone that an operation does not use.
-io_uring_sqe blankEntry() {
+template <class Prepare, class... Arguments>
+io_uring_sqe entryOf(Prepare prepare, Arguments... arguments) {
     io_uring_sqe e;
     std::memset(static_cast<void*>(&e), 0, sizeof e);
+    prepare(&e, arguments...);
     return e;
 }
 
@@ -166,73 +168,46 @@ Ring::~Ring() {
 // --- operations -------------------------------------------------------------------------------------
 
 Operation Ring::accept(int fd, sockaddr* from, socklen_t* size, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_accept(&e, fd, from, size, SOCK_CLOEXEC);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_accept, fd, from, size, SOCK_CLOEXEC));
 }
 Operation Ring::connect(int fd, const sockaddr* to, socklen_t size, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_connect(&e, fd, to, size);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_connect, fd, to, size));
 }
 Operation Ring::recv(int fd, void* into, std::size_t size, int flags, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_recv(&e, fd, into, size, flags);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_recv, fd, into, size, flags));
 }
 Operation Ring::send(int fd, const void* from, std::size_t size, int flags, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_send(&e, fd, from, size, flags | MSG_NOSIGNAL);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_send, fd, from, size, flags | MSG_NOSIGNAL));
 }
 Operation Ring::sendmsg(int fd, const msghdr* message, int flags, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_sendmsg(&e, fd, message, static_cast<unsigned>(flags | MSG_NOSIGNAL));
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_sendmsg, fd, message, static_cast<unsigned>(flags | MSG_NOSIGNAL)));
 }
 Operation Ring::read(int fd, void* into, std::size_t size, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_read(&e, fd, into, static_cast<unsigned>(size), at);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_read, fd, into, static_cast<unsigned>(size), at));
 }
 Operation Ring::write(int fd, const void* from, std::size_t size, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_write(&e, fd, from, static_cast<unsigned>(size), at);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_write, fd, from, static_cast<unsigned>(size), at));
 }
 Operation Ring::readv(int fd, std::span<const iovec> into, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_readv(&e, fd, into.data(), static_cast<unsigned>(into.size()), at);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_readv, fd, into.data(), static_cast<unsigned>(into.size()), at));
 }
 Operation Ring::writeThrough(int fd, const void* from, std::size_t size, u64 at) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_write(&e, fd, from, static_cast<unsigned>(size), at);
+    io_uring_sqe e = entryOf(io_uring_prep_write, fd, from, static_cast<unsigned>(size), at);
     e.rw_flags = RWF_DSYNC;
     return Operation(*this, 0, e);
 }
 Operation Ring::writev(int fd, std::span<const iovec> from, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_writev(&e, fd, from.data(), static_cast<unsigned>(from.size()), at);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_writev, fd, from.data(), static_cast<unsigned>(from.size()), at));
 }
 Operation Ring::sync(int fd, bool data_only) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_fsync(&e, fd, data_only ? IORING_FSYNC_DATASYNC : 0);
-    return Operation(*this, 0, e);
+    return Operation(*this, 0, entryOf(io_uring_prep_fsync, fd, data_only ? IORING_FSYNC_DATASYNC : 0));
 }
 DurableWrite Ring::writeAndSync(int fd, const void* from, std::size_t size, u64 at) {
     return DurableWrite(*this, fd, from, size, at);
 }
 Operation Ring::poll(int fd, short events, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_poll_add(&e, fd, static_cast<unsigned>(static_cast<unsigned short>(events)));
-    return Operation(*this, limit_ns, e);
-}
-Operation Ring::cancel(int fd) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_cancel_fd(&e, fd, IORING_ASYNC_CANCEL_ALL);
-    return Operation(*this, 0, e);
+    return Operation(*this, limit_ns,
+                     entryOf(io_uring_prep_poll_add, fd, static_cast<unsigned>(static_cast<unsigned short>(events))));
 }
 void Ring::cancelNow(int fd) {
     io_uring_sqe* e = entry();
@@ -279,13 +254,9 @@ void Ring::runUntil(const bool& done) {
 }
 
 void Ring::turn() {
-    stats_.turns++;
     fireTimers();
     submit(ReadyQueue::empty());
-    if (const unsigned n = reap()) {
-        stats_.completions += n;
-        if (options_.spin_ns) noteWork();
-    }
+    if (reap() > 0 && options_.spin_ns) noteWork();
 }
 
 // Who hears a heartbeat now and then must not spin after it: the answer's own completion would always pay for that.
@@ -311,11 +282,7 @@ void Ring::submit(bool wait) {
     }
     if (!soon_.empty() || !ReadyQueue::empty()) wait = false;
 
-    if (poller_) {
-        const u64 until = !wait ? 0 : timers_.empty() ? Poller::kNever : at(**timers_.begin()).value;
-        stats_.sleeps += poller_->run(until);
-        return;
-    }
+    if (poller_) return poller_->run(!wait ? 0 : timers_.empty() ? Poller::kNever : at(**timers_.begin()).value);
     const bool kernel_has_work = io_uring_smp_load_acquire(ring_.sq.kflags) & (IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW);
     if (!wait || io_uring_cq_ready(&ring_) > 0) {
         if (io_uring_sq_ready(&ring_) > 0) (void)io_uring_submit_and_get_events(&ring_);
@@ -334,7 +301,6 @@ void Ring::submit(bool wait) {
             if (spin(until)) return;
         }
     }
-    stats_.sleeps++;
     io_uring_cqe* first = nullptr;
     __kernel_timespec limit{};
     if (deadline) {
@@ -347,12 +313,10 @@ void Ring::submit(bool wait) {
 
 // True: something has completed.
 bool Ring::spin(u64 until) {
-    stats_.spins++;
     do {
         if (io_uring_cq_ready(&ring_) == 0 && (io_uring_smp_load_acquire(ring_.sq.kflags) & IORING_SQ_TASKRUN))
             io_uring_get_events(&ring_);
         if (io_uring_cq_ready(&ring_) > 0) {
-            stats_.spins_paid++;
             faith_ = std::min(faith_ + 2, kMaxFaith);
             return true;
         }
@@ -389,7 +353,7 @@ void Ring::fireTimers() {
 
 void Ring::listen() {
     io_uring_sqe* e = entry();
-    io_uring_prep_read(e, bellFd_, &bell_.count, sizeof bell_.count, 0);
+    io_uring_prep_read(e, bellFd_, &bellCount_, sizeof bellCount_, 0);
     io_uring_sqe_set_data(e, static_cast<Completion*>(&bell_));
 }
 
@@ -404,7 +368,7 @@ void Ring::post(std::function<void()> f) {
     if (first) CHECK(::write(bellFd_, &one, sizeof one) == sizeof one);
 }
 
-void Ring::takePosted() {
+void Ring::takePosted(int) {
     listen();
     std::vector<std::function<void()>> all;
     {

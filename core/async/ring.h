@@ -66,8 +66,7 @@ public:
     DurableWrite writeAndSync(int fd, const void* from, std::size_t size, u64 at);
     // --- others ------------------------------------------------------------------------------------
     Operation poll(int fd, short events, u64 limit_ns = 0);
-    Operation cancel(int fd); // all that is under way on it; the int is how many (ENOENT: none)
-    // The same without waiting: what is cancelled completes with -ECANCELED.
+    // All operations that are under way on the descriptor complete with -ECANCELED. This does not wait for them.
     void cancelNow(int fd);
 
     // --- running -----------------------------------------------------------------------------------
@@ -97,22 +96,11 @@ public:
     // `n` free entries that are submitted together; submits first if there is no room.
     io_uring_sqe* entry(unsigned n_together = 1);
 
-    struct Stats {
-        u64 turns = 0, sleeps = 0, spins = 0, spins_paid = 0, completions = 0;
-    };
-    const Stats& stats() const { return stats_; }
-
 private:
     struct Earlier {
         bool operator()(const Timer* a, const Timer* b) const {
             return at(*a) != at(*b) ? at(*a) < at(*b) : order(*a) < order(*b);
         }
-    };
-    struct Bell final : Completion { // rung by post()
-        explicit Bell(Ring& r) : ring(r) {}
-        void complete(int) override { ring.takePosted(); }
-        Ring& ring;
-        u64 count = 0;
     };
     explicit Ring(RingOptions options);
     void insert(Timer& t) override { timers_.insert(&t); }
@@ -124,7 +112,7 @@ private:
     void noteWork();
     void fireTimers();
     void listen();
-    void takePosted();
+    void takePosted(int);
 
     RingOptions options_;
     io_uring ring_{};
@@ -133,7 +121,6 @@ private:
     std::size_t roots_ = 0;
     std::set<Timer*, Earlier> timers_;
     std::vector<Guest*> guests_, soon_, calling_;
-    Stats stats_;
     u64 lastWork_ = 0; // when completions were last seen
     int faith_ = 8;    // in spinning: earned and lost by trying
     unsigned untried_ = 0;
@@ -142,7 +129,8 @@ private:
     bool busy_ = false, busyBefore_ = false;
 
     int bellFd_ = -1;
-    Bell bell_{*this};
+    u64 bellCount_ = 0;
+    MemberCompletion<Ring, &Ring::takePosted> bell_{*this}; // rung by post()
     std::mutex lock_;
     std::vector<std::function<void()>> posted_; // guarded by lock_
 };

@@ -108,6 +108,11 @@ struct Queue::Entry final : Completion {
         }
     }
 
+    // Passes a completion from one of the Loops to the main loop.
+    void completeOnLoop(int result) {
+        queue.session_.ring_.post([this, result] { complete(result); });
+    }
+
     void dispatchAssembled() {
         const auto& in = *reinterpret_cast<const fuse_in_header*>(header.inOut);
         const std::size_t operation = in.len - sizeof in - header.info.payloadSize;
@@ -241,14 +246,7 @@ struct Queue::Entry final : Completion {
     u64 commitId = 0, kernelUnique = 0;
     u64 begun = 0; // when it came
     u32 opcode = 0;
-    // Passes a completion from one of the Loops to the main loop.
-    struct Relay final : Completion {
-        explicit Relay(Entry& e) : entry(e) {}
-        void complete(int result) override {
-            entry.queue.session_.ring_.post([&e = entry, result] { e.complete(result); });
-        }
-        Entry& entry;
-    } relay{*this};
+    MemberCompletion<Entry, &Entry::completeOnLoop> relay{*this};
     iovec buffers[2] = {{&header, sizeof header}, {payload, queue.session_.payload_}};
 };
 

@@ -61,13 +61,6 @@ private:
     // says by itself where it belongs. The kernel counts from 0 and never gets as far as this bit.
     static constexpr u64 kOurs = 1ull << 63;
     static ssize_t reply(u64 unique, iovec* iov, int count);
-    template <auto Member>
-    struct Call final : Completion {
-        explicit Call(Queue& q) : queue(q) {}
-        void complete(int result) override { (queue.*Member)(result); }
-        Queue& queue;
-    };
-
     void hangUp();
     void deviceReady(int);
     void deviceGone(int);
@@ -85,8 +78,8 @@ private:
     std::vector<Entry*> idle_;        // ready for a request from /dev/fuse
     unsigned lent_ = 0, handled_ = 0; // entries that are the kernel's, the file system's
     bool ended_ = false, polling_ = false, watching_ = false, told_ = false;
-    Call<&Queue::deviceReady> deviceReady_{*this};
-    Call<&Queue::deviceGone> deviceGone_{*this};
+    MemberCompletion<Queue, &Queue::deviceReady> deviceReady_{*this};
+    MemberCompletion<Queue, &Queue::deviceGone> deviceGone_{*this};
 };
 
 } // namespace skua::fuse

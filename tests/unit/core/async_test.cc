@@ -109,7 +109,7 @@ Task<int> receiveRaw(Ring& ring, int fd) {
 }
 Task<> cancelSoon(Ring& ring, int fd) {
     co_await sleepFor(ring, kMillisecond);
-    (void)co_await ring.cancel(fd);
+    ring.cancelNow(fd);
     co_return Ok{};
 }
 
