@@ -22,6 +22,7 @@
 #pragma once
 
 #include <linux/fuse.h>
+#include <sys/stat.h>
 #include <cstddef>
 #include "core/base/types.h"
 
@@ -60,30 +61,13 @@ static_assert(offsetof(EntryHeader, info) == 256 && offsetof(CommandArgs, queue)
 
 inline constexpr u32 kTmpfile = 51, kStatx = 52; // opcodes
 
-struct StatxTime {
-    i64 seconds;
-    u32 nanoseconds;
-    i32 reserved;
-};
-struct Statx {
-    u32 mask; // STATX_... of what follows
-    u32 blockSize;
-    u64 attributes;
-    u32 links, uid, gid;
-    u16 mode, padding;
-    u64 ino, size, blocks, attributesMask;
-    StatxTime atime, birth, ctime, mtime;
-    u32 deviceMajor, deviceMinor; // of a device file
-    u32 fileSystemMajor, fileSystemMinor;
-    u64 reserved[14];
-};
 struct StatxOut {
     u64 attributesValid; // how long, seconds
     u32 attributesValidNs;
     u32 flags;
     u64 reserved[2];
-    Statx statx;
+    struct statx attributes; // FUSE uses the layout of statx(2).
 };
-static_assert(sizeof(Statx) == 256 && sizeof(StatxOut) == 288);
+static_assert(sizeof(struct statx) == 256 && sizeof(StatxOut) == 288);
 
 } // namespace skua::fuse::abi

@@ -351,9 +351,9 @@ void Queue::checkFinished() {
 
 const Queue::Asked& Queue::asked() { return being; }
 
-int Queue::replyWith(const std::vector<Buffer>& buffers, const std::function<int()>& reply) {
+bool Queue::replyWith(const std::vector<Buffer>& buffers, const std::function<bool()>& reply) {
     replying = &buffers;
-    const int result = reply();
+    const bool result = reply();
     replying = nullptr;
     return result;
 }

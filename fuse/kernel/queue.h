@@ -49,7 +49,7 @@ public:
     };
     static const Asked& asked();
     // Calls `reply`, which answers a READ with just these buffers. They must not change, and may be held beyond the call.
-    static int replyWith(const std::vector<Buffer>& buffers, const std::function<int()>& reply);
+    static bool replyWith(const std::vector<Buffer>& buffers, const std::function<bool()>& reply);
 
 private:
     friend Session;

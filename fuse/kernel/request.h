@@ -22,24 +22,20 @@ public:
     Request& operator=(Request&&) = delete;
     ~Request() override;
 
-    bool fail(int errnum);
+    // `answer` is one of libfuse's functions fuse_reply_*().
+    template <class Function, class... Arguments>
+    bool reply(Function answer, Arguments... arguments) {
+        fuse_req_t req = std::exchange(state_->req, nullptr);
+        return req && answer(req, arguments...) == 0;
+    }
+    bool fail(int errnum) { return reply(fuse_reply_err, errnum); }
     bool fail(const Error& error);
     bool ok() { return fail(0); }
-    bool entry(const fuse_entry_param& e);
-    bool create(const fuse_entry_param& e, const fuse_file_info& fi);
-    bool attr(const struct stat& st, double timeout);
     bool attr(const struct stat& st, Wall birth, double timeout); // of GETATTR, which may be a statx()
-    bool open(const fuse_file_info& fi);
-    bool wrote(std::size_t bytes);
-    bool bytes(std::string_view bytes);
+    bool bytes(std::string_view bytes) { return reply(fuse_reply_buf, bytes.data(), bytes.size()); }
     bool buffers(const std::vector<Buffer>& buffers);
-    bool link(const std::string& target);
-    bool space(const struct statvfs& space);
-    bool xattrSize(std::size_t bytes);
-    bool position(u64 offset);
-    bool lock(const struct flock& lock);
 
-    fuse_req_t raw() const;
+    fuse_req_t raw() const { return state_->req; }
     bool answered() const { return !state_->req; } // its bytes are gone
     // The caller has got a signal, of whatever kind; only requests that may wait for long on purpose look.
     bool interrupted() const override { return state_->signalled(); }
@@ -50,7 +46,6 @@ public:
     void entry(const NodePtr& node);
 
 private:
-    fuse_req_t take(); // null: it was answered already
     std::unique_ptr<Interrupts::Flight> state_;
 };
 

@@ -1,4 +1,4 @@
-// GETATTR, SETATTR: what a file is, and that this changes.
+// GETATTR, SETATTR, STATFS: the attributes of files and of the file system.
 #include "client/vfs/paths/file_time.h"
 #include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
@@ -23,7 +23,8 @@ Task<Result<>> getattr(Mount& mount, Request& request, u64 ino, u64 handle) {
 Task<Result<>> setattr(Mount& mount, Request& request, u64 ino, vfs::AttributeChange change, u64 handle) {
     const NodePtr node = mount.nodes.of(ino);
     CO_TRY_OK(co_await changeAttributes(mount.vfs, request, node, change, handle));
-    request.attr(mount.sizes.statOf(*node), mount.caches.attributeTimeout(*node));
+    const struct stat st = mount.sizes.statOf(*node);
+    request.reply(fuse_reply_attr, &st, mount.caches.attributeTimeout(*node));
     co_return Ok{};
 }
 
@@ -31,9 +32,13 @@ u64 fileNumberOf(fuse_ino_t ino, const fuse_file_info* fi) {
     return fi && ino != FUSE_ROOT_ID && !InodeId{ino}.isDirectory() ? handleOf(*fi).number() : 0;
 }
 
-} // namespace
-
-void onGetattr(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) { serve(req, getattr, ino, fileNumberOf(ino, fi)); }
+Task<Result<>> statfs(Mount& mount, Request& request, u64 ino) {
+    const NodePtr node = mount.nodes.of(ino);
+    const InodeId dir = node->directory() ? node->id : node->dir;
+    CO_TRY(const struct statvfs space, co_await mount.vfs.space.statfs(dir));
+    request.reply(fuse_reply_statfs, &space);
+    co_return Ok{};
+}
 
 void onSetattr(fuse_req_t req, fuse_ino_t ino, struct stat* to, int which, fuse_file_info* fi) {
     vfs::AttributeChange change;
@@ -46,6 +51,14 @@ void onSetattr(fuse_req_t req, fuse_ino_t ino, struct stat* to, int which, fuse_
     if (which & FUSE_SET_ATTR_MTIME_NOW) change.mtime_now = true;
     else if (which & FUSE_SET_ATTR_MTIME) change.mtime = client::wallOf(to->st_mtim);
     serve(req, setattr, ino, change, fileNumberOf(ino, fi));
+}
+
+} // namespace
+
+void addAttributeRequests(fuse_lowlevel_ops& ops) {
+    ops.getattr = [](fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) { serve(req, getattr, ino, fileNumberOf(ino, fi)); };
+    ops.setattr = onSetattr;
+    ops.statfs = [](fuse_req_t req, fuse_ino_t ino) { serve(req, statfs, ino); };
 }
 
 } // namespace skua::fuse

@@ -76,11 +76,6 @@ Task<Result<>> fsync(Mount&, Request& request, FileHandle* handle) {
     co_return Ok{};
 }
 
-} // namespace
-
-void onFlush(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) { serve(req, flush, &handleOf(*fi), fi->lock_owner); }
-void onFsync(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsync, &handleOf(*fi)); }
-
 void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
     FileHandle* handle = &handleOf(*fi);
@@ -88,11 +83,19 @@ void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     const bool drop =
         mount.options.drop_on_kill && node->pending() && node->uses.handles() == 1 && callers::killed(handle->opener());
     mount.vfs.accessTimes.closed(node, fi->flags);
-    kernel(node).editors -= handle->edits();
+    mount.openFiles.remove(*handle);
     Task<> release = handle->release(drop);
     delete handle;
     Request(mount, req).ok(); // nobody waits for it
     mount.start(std::move(release));
+}
+
+} // namespace
+
+void addCloseRequests(fuse_lowlevel_ops& ops) {
+    ops.flush = [](fuse_req_t req, fuse_ino_t, fuse_file_info* fi) { serve(req, flush, &handleOf(*fi), fi->lock_owner); };
+    ops.fsync = [](fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsync, &handleOf(*fi)); };
+    ops.release = onRelease;
 }
 
 } // namespace skua::fuse

@@ -23,7 +23,7 @@ Task<Result<>> read(Mount& mount, Request& request, FileHandle* handle, u64 offs
 Task<Result<>> write(Mount&, Request& request, FileHandle* handle, vfs::File::Write what) {
     const NodePtr node = handle->node();
     const auto done = co_await handle->write(request, what);
-    if (done) request.wrote(what.bytes.size());
+    if (done) request.reply(fuse_reply_write, what.bytes.size());
     else if (!request.fail(done.error()) && what.sync) node->errors.setTold(false);
     co_return Ok{};
 }
@@ -61,11 +61,9 @@ Task<Result<>> lseek(Mount& mount, Request& request, FileHandle* handle, u64 off
     co_await awaitNewSize(mount, node);
     if (at.code() == Code::NoAttribute) request.fail(ENXIO);
     CO_TRY_OK(at);
-    request.position(*at);
+    request.reply(fuse_reply_lseek, static_cast<off_t>(*at));
     co_return Ok{};
 }
-
-} // namespace
 
 void onRead(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
     const bool pages = fi->lock_owner == 0; // The kernel names an owner only for direct reads.
@@ -82,13 +80,20 @@ void onWrite(fuse_req_t req, fuse_ino_t, const char* bytes, size_t size, off_t o
     serve(req, write, &handle, what);
 }
 
-void onFallocate(fuse_req_t req, fuse_ino_t, int mode, off_t offset, off_t length, fuse_file_info* fi) {
-    serve(req, fallocate, &handleOf(*fi), mode, static_cast<u64>(offset), static_cast<u64>(length));
-}
-
 void onLseek(fuse_req_t req, fuse_ino_t, off_t offset, int whence, fuse_file_info* fi) {
     if (offset < 0) Request(Mount::of(req), req).fail(ENXIO);
     else serve(req, lseek, &handleOf(*fi), static_cast<u64>(offset), whence == SEEK_DATA);
+}
+
+} // namespace
+
+void addDataRequests(fuse_lowlevel_ops& ops) {
+    ops.read = onRead;
+    ops.write = onWrite;
+    ops.fallocate = [](fuse_req_t req, fuse_ino_t, int mode, off_t offset, off_t length, fuse_file_info* fi) {
+        serve(req, fallocate, &handleOf(*fi), mode, static_cast<u64>(offset), static_cast<u64>(length));
+    };
+    ops.lseek = onLseek;
 }
 
 } // namespace skua::fuse

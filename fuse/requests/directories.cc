@@ -47,20 +47,13 @@ Task<> closeListing(std::unique_ptr<Listing> listing) { co_return co_await listi
 
 Task<Result<>> fsyncdir(Mount& mount, Request&, NodePtr dir) { return mount.vfs.names.sync(std::move(dir)); }
 
-} // namespace
-
 void onOpendir(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
     auto* listing = new Listing(mount.vfs, mount.nodes.of(ino));
     fi->fh = reinterpret_cast<u64>(listing);
-    if (!Request(mount, req).open(*fi)) mount.start(closeListing(std::unique_ptr<Listing>(listing)));
+    if (!Request(mount, req).reply(fuse_reply_open, fi)) mount.start(closeListing(std::unique_ptr<Listing>(listing)));
 }
-void onReaddir(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
-    serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, false);
-}
-void onReaddirplus(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
-    serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, true);
-}
+
 void onReleasedir(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
     std::unique_ptr<Listing> listing(listingOf(fi));
@@ -68,6 +61,19 @@ void onReleasedir(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Request(mount, req).ok(); // nobody waits for it, while a listing whose caller is gone may still wait for its shard
     mount.start(closeListing(std::move(listing)));
 }
-void onFsyncdir(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsyncdir, listingOf(fi)->node()); }
+
+} // namespace
+
+void addDirectoryRequests(fuse_lowlevel_ops& ops) {
+    ops.opendir = onOpendir;
+    ops.readdir = [](fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
+        serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, false);
+    };
+    ops.readdirplus = [](fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
+        serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, true);
+    };
+    ops.releasedir = onReleasedir;
+    ops.fsyncdir = [](fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsyncdir, listingOf(fi)->node()); };
+}
 
 } // namespace skua::fuse

@@ -63,18 +63,8 @@ Task<Result<>> getLock(Mount& mount, Request& request, NodePtr node, FileLock wa
         // The number of a process on another machine would name some other one here.
         answer.l_pid = there->client == mount.client.options.client ? static_cast<pid_t>(there->pid) : 0;
     }
-    request.lock(answer);
+    request.reply(fuse_reply_lock, &answer);
     co_return Ok{};
-}
-
-} // namespace
-
-void onGetlk(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* asked) {
-    serve(req, getLock, handleOf(*fi).node(), rangeOf(*asked, fi->lock_owner));
-}
-
-void onSetlk(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* asked, int waits) {
-    serve(req, setLock, &handleOf(*fi), rangeOf(*asked, fi->lock_owner), waits != 0);
 }
 
 // The file is the owner, because the kernel's number of an open file may soon be another one's.
@@ -82,6 +72,18 @@ void onFlock(fuse_req_t req, fuse_ino_t, fuse_file_info* fi, int operation) {
     FileLock wanted;
     wanted.type = operation & LOCK_UN ? LockType::kNone : operation & LOCK_EX ? LockType::kExclusive : LockType::kShared;
     serve(req, setLock, &handleOf(*fi), wanted, !(operation & LOCK_NB));
+}
+
+} // namespace
+
+void addLockRequests(fuse_lowlevel_ops& ops) {
+    ops.getlk = [](fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* asked) {
+        serve(req, getLock, handleOf(*fi).node(), rangeOf(*asked, fi->lock_owner));
+    };
+    ops.setlk = [](fuse_req_t req, fuse_ino_t, fuse_file_info* fi, struct flock* asked, int waits) {
+        serve(req, setLock, &handleOf(*fi), rangeOf(*asked, fi->lock_owner), waits != 0);
+    };
+    ops.flock = onFlock;
 }
 
 } // namespace skua::fuse

@@ -11,12 +11,11 @@ namespace {
 // being written goes stale; so it begins only when nobody has the file open. Counted in node->uses.handles() before.
 void handOut(Mount& mount, FileHandle& handle, fuse_file_info& fi, bool begins_empty) {
     const NodePtr& node = handle.node();
-    handle.listed.emplace(mount.openFiles, handle.number(), handle);
+    mount.openFiles.add(handle);
     const bool alone = node->uses.handles() == 1 && begins_empty && (fi.flags & O_ACCMODE) == O_WRONLY;
     // Without its cache, the kernel splits a writev() at places that nobody can recognise, and a timed commit could come between.
     const bool log = handle.appends() && node->commitPolicy >= kCommitAppends;
     if (mount.directIo && (node->uses.direct() > 0 || (alone && !log))) handle.bypassCache();
-    kernel(node).editors += handle.edits();
     if ((fi.flags & O_ACCMODE) != O_WRONLY) node->content->keepFormer();
     const std::optional<u64> large = mount.options.direct_read;
     // Interrupts cannot ask /proc about a program that it does not see. This way the kernel reports signals during direct I/O.
@@ -30,8 +29,7 @@ void handOut(Mount& mount, FileHandle& handle, fuse_file_info& fi, bool begins_e
 // If the kernel has taken the handle, it owns it until RELEASE.
 void handedOut(Mount& mount, std::unique_ptr<FileHandle> handle, bool taken) {
     if (taken) return (void)handle.release();
-    kernel(handle->node()).editors -= handle->edits();
-    handle->listed.reset();
+    mount.openFiles.remove(*handle);
     mount.start(handle->abandon());
 }
 
@@ -44,7 +42,8 @@ Task<Result<>> create(Mount& mount, Request& request, u64 parent, std::string na
     const auto made = co_await handle->create(request, dir, wanted, fi.flags, mode);
     if (!made) co_return co_await mount.directoryChecks.explain(dir, request.pid(), name, made.error());
     handOut(mount, *handle, fi, true);
-    const bool taken = request.create(mount.entryOf(*handle->node()), fi);
+    const fuse_entry_param entry = mount.entryOf(*handle->node());
+    const bool taken = request.reply(fuse_reply_create, &entry, &fi);
     if (!taken) mount.nodes.forget(handle->node()->ino, 1);
     handedOut(mount, std::move(handle), taken);
     co_return Ok{};
@@ -66,16 +65,18 @@ Task<Result<>> open(Mount& mount, Request& request, u64 ino, fuse_file_info fi) 
         auto waiting = following->wait();
         (void)co_await waiting;
     }
-    const bool taken = request.open(fi);
+    const bool taken = request.reply(fuse_reply_open, &fi);
     handedOut(mount, std::move(handle), taken);
     co_return Ok{};
 }
 
 } // namespace
 
-void onCreate(fuse_req_t req, fuse_ino_t parent, const char* name, mode_t mode, fuse_file_info* fi) {
-    serve(req, create, parent, name, mode, *fi);
+void addOpenRequests(fuse_lowlevel_ops& ops) {
+    ops.create = [](fuse_req_t req, fuse_ino_t parent, const char* name, mode_t mode, fuse_file_info* fi) {
+        serve(req, create, parent, name, mode, *fi);
+    };
+    ops.open = [](fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) { serve(req, open, ino, *fi); };
 }
-void onOpen(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) { serve(req, open, ino, *fi); }
 
 } // namespace skua::fuse

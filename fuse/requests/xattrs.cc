@@ -7,7 +7,7 @@ namespace skua::fuse {
 namespace {
 
 void answer(Request& request, const std::string& value, std::size_t size) {
-    if (size == 0) request.xattrSize(value.size());
+    if (size == 0) request.reply(fuse_reply_xattr, value.size());
     else if (value.size() > size) request.fail(ERANGE);
     else request.bytes(value);
 }
@@ -38,11 +38,13 @@ Task<Result<>> removeOne(Mount& mount, Request& request, u64 ino, std::string na
 
 } // namespace
 
-void onGetxattr(fuse_req_t req, fuse_ino_t ino, const char* name, size_t size) { serve(req, getOne, ino, name, size); }
-void onSetxattr(fuse_req_t req, fuse_ino_t ino, const char* name, const char* value, size_t size, int flags) {
-    serve(req, setOne, ino, name, std::string(value, size), flags);
+void addXattrRequests(fuse_lowlevel_ops& ops) {
+    ops.getxattr = [](fuse_req_t req, fuse_ino_t ino, const char* name, size_t size) { serve(req, getOne, ino, name, size); };
+    ops.setxattr = [](fuse_req_t req, fuse_ino_t ino, const char* name, const char* value, size_t size, int flags) {
+        serve(req, setOne, ino, name, std::string(value, size), flags);
+    };
+    ops.listxattr = [](fuse_req_t req, fuse_ino_t ino, size_t size) { serve(req, listAll, ino, size); };
+    ops.removexattr = [](fuse_req_t req, fuse_ino_t ino, const char* name) { serve(req, removeOne, ino, name); };
 }
-void onListxattr(fuse_req_t req, fuse_ino_t ino, size_t size) { serve(req, listAll, ino, size); }
-void onRemovexattr(fuse_req_t req, fuse_ino_t ino, const char* name) { serve(req, removeOne, ino, name); }
 
 } // namespace skua::fuse
