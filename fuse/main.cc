@@ -36,7 +36,7 @@
 #include "core/base/log.h"
 #include "core/base/machine.h"
 #include "core/base/version.h"
-#include "fuse/cache/page_drops.h"
+#include "fuse/cache/notifier.h"
 #include "fuse/control.h"
 #include "fuse/kernel/guard.h"
 #include "fuse/kernel/operations.h"
@@ -127,20 +127,6 @@ void pinHere() {
     CPU_ZERO(&one);
     CPU_SET(static_cast<unsigned>(std::max(0, sched_getcpu())), &one);
     if (sched_setaffinity(0, sizeof one, &one) != 0) log::warn("not pinned error={}", std::strerror(errno));
-}
-
-Task<> expireNames(Offload& telling, const Session& session, const Caches::KernelNames& names) {
-    auto job = telling.run([&session, &names] {
-        for (const auto& [dir, name] : names) session.expireName(dir, name);
-    });
-    co_await job;
-    co_return Ok{};
-}
-
-Task<> offThread(Offload& telling, const Session& session, const Caches::Job& work) {
-    auto job = telling.run([&session, &work] { work(session); });
-    co_await job;
-    co_return Ok{};
 }
 
 struct Life {
@@ -240,10 +226,8 @@ Task<> live(Life& life) {
     all.spawn(watchWaiting(life));
     all.spawn(life.control.serve());
     if (!life.settings.mount.monitor.empty()) all.spawn(tellWatchers(life));
-    {
-        auto told = life.told.wait();
-        (void)co_await told;
-    }
+    auto told = life.told.wait();
+    (void)co_await told;
     std::thread unmounting;
     if (!life.session.ended().isSet()) {
         (void)co_await commitWithin(life, kSoonGrace); // whatever comes later, this much is safe
@@ -257,19 +241,18 @@ Task<> live(Life& life) {
             (void)co_await aborted;
         }
     }
-    bool finished = co_await commitWithin(life, kCommitGrace);
-    if (finished && life.session.ended().isSet()) {
+    const bool committed = co_await commitWithin(life, kCommitGrace);
+    bool finished = false;
+    if (committed && life.session.ended().isSet()) {
         auto answered = life.session.finished().wait(life.ring, kUsersGrace);
         finished = co_await answered;
-        if (finished) {
-            releaseLocksOfClosedFiles(life.mount);
-            auto done = std::make_shared<Event>();
-            all.spawn(life.mount.vfs.finish(done));
-            auto ending = done->wait(life.ring, kLastGrace);
-            finished = co_await ending;
-        }
-    } else {
-        finished = false;
+    }
+    if (finished) {
+        releaseLocksOfClosedFiles(life.mount);
+        auto done = std::make_shared<Event>();
+        all.spawn(life.mount.vfs.finish(done));
+        auto ending = done->wait(life.ring, kLastGrace);
+        finished = co_await ending;
     }
     if (finished) {
         if (unmounting.joinable()) unmounting.join();
@@ -327,31 +310,19 @@ int serveMount(Settings& settings) {
     if (wanted.pin) pinHere();
 
     Offload telling(ring, kTellers, "pages"); // outlives the mount's tasks
-    PageDrops pages(telling);
     Mount mount((*process)->client(), wanted);
-    const std::string words = libfuseOptions(wanted);
-    fuse_args args = FUSE_ARGS_INIT(0, nullptr);
-    fuse_opt_add_arg(&args, "skua-fuse");
-    fuse_opt_add_arg(&args, "-o");
-    fuse_opt_add_arg(&args, words.c_str());
-    fuse_opt_add_arg(&args, "-o");
-    fuse_opt_add_arg(&args, sourceOption(settings.source).c_str());
-    SessionOptions how;
-    how.io_uring = wanted.transport != MountOptions::Transport::kDevFuse;
-    how.depth = wanted.depth;
-    auto session = Session::make(ring, (*process)->loops(), args, operations(), &mount, settings.mountpoint, how);
-    fuse_opt_free_args(&args);
+    const SessionOptions how{.mountpoint = settings.mountpoint,
+                             .libfuse = libfuseOptions(wanted, settings.source),
+                             .io_uring = wanted.transport != MountOptions::Transport::kDevFuse,
+                             .depth = wanted.depth};
+    auto session = Session::make(ring, (*process)->loops(), operations(), &mount, how);
     if (!session) return fail(settings, session.error());
     if (auto set = client::completeMount(settings.mountpoint, wanted.flags); !set) return fail(settings, set.error());
     if (wanted.transport == MountOptions::Transport::kIoUring && !(*session)->overIoUring())
         log::warn("io_uring is not available for FUSE; switch it on with: echo 1 > /sys/module/fuse/parameters/enable_uring");
     mount.session = (*session)->raw();
-    mount.dropPages = [&mount, &pages, &served = **session](u64 ino) { return pages.drop(mount, served, ino); };
-    mount.caches.offThread = [&telling, &served = **session](const Caches::Job& job) { return offThread(telling, served, job); };
-    if ((*session)->expiresNames())
-        mount.caches.expireNames = [&telling, &served = **session](const Caches::KernelNames& names) {
-            return expireNames(telling, served, names);
-        };
+    Notifier notifier(mount, **session, telling);
+    mount.notifier = &notifier;
     mount.directIo = (*session)->directIo() && !wanted.cached;
     if (wanted.direct_read && !mount.directIo) log::warn("-o direct_read_mib has no effect, because it needs Linux 6.6");
     mount.vfs.accessTimes.flags = [point = settings.mountpoint] {

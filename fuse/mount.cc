@@ -1,8 +1,5 @@
 #include "fuse/mount.h"
 
-#include "fuse/kernel/callers.h"
-#include "fuse/kernel/removers.h"
-
 namespace skua::fuse {
 
 static_assert(kPlacesForLocks == vfs::LockWaits::kMostWaiting);
@@ -27,7 +24,7 @@ fuse_entry_param Mount::entryOf(Node& node) {
 }
 
 Task<> Mount::dropPagesOf(u64 ino) {
-    if (dropPages) (void)co_await dropPages(ino);
+    if (notifier) (void)co_await notifier->dropPages(ino);
     co_return Ok{};
 }
 
@@ -68,8 +65,13 @@ Task<Result<>> Mount::locked(NodePtr node, Attributes now, bool everything) {
     co_return Ok{};
 }
 
-bool Mount::sameProcess(pid_t a, pid_t b) { return callers::sameGroup(a, b); }
-bool Mount::inGroup(pid_t pid, gid_t group) { return callers::inGroup(pid, group); }
-Remover Mount::remover(client::Client& c, pid_t pid) { return removerOf(c, pid); }
+Remover Mount::remover(client::Client&, pid_t pid) {
+    constexpr u64 kRememberProcess = 100 * kMillisecond; // `rm -r` should not cost two reads of /proc for each name
+    if (lastRemover_.thread != pid || clock.now().value - removerSeenAt_.value > kRememberProcess) {
+        removerSeenAt_ = clock.now();
+        lastRemover_ = callers::processOf(pid);
+    }
+    return lastRemover_.program.empty() ? Remover{} : client.metadata.remover(lastRemover_.pid, lastRemover_.program);
+}
 
 } // namespace skua::fuse

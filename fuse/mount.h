@@ -4,13 +4,14 @@
 // else runs. A Session is made with the mount as `user`.
 #pragma once
 
-#include <functional>
 #include "client/vfs/vfs.h"
 #include "fuse/cache/caches.h"
 #include "fuse/cache/directory_checks.h"
 #include "fuse/cache/node_limit.h"
+#include "fuse/cache/notifier.h"
 #include "fuse/cache/sizes.h"
 #include "fuse/cache/unlocking.h"
+#include "fuse/kernel/callers.h"
 #include "fuse/kernel/request.h"
 #include "fuse/options.h"
 #include "fuse/requests/handles.h"
@@ -31,10 +32,10 @@ public:
     Interrupts interrupts{*this}; // outlives the requests, which are tasks of `vfs`
     vfs::Vfs vfs{client, *this, options};
     Nodes& nodes = vfs.nodes;
-    std::function<Task<Result<>>(u64 ino)> dropPages; // lets the kernel forget what it has of a file; may be null
-    fuse_session* session = nullptr;                  // once mounted
-    bool directIo = false;                            // the kernel can map files that are open so
-    u32 askingForLocks = 0;                           // requests that are not answered yet, including those that wait
+    Notifier* notifier = nullptr;    // null without a kernel
+    fuse_session* session = nullptr; // once mounted
+    bool directIo = false;           // the kernel can map files that are open so
+    u32 askingForLocks = 0;          // requests that are not answered yet, including those that wait
     Repeats repeats{clock}, linkRepeats{clock};
     Caches caches{*this};
     Sizes sizes{*this};
@@ -61,11 +62,14 @@ private:
         return unlocking.prepare(std::move(node), kind, {{caller.pid, caller.opener}, whole});
     }
     Task<bool> stillClosing(std::shared_ptr<vfs::LocksOfFile> locks) override { return unlocking.stillClosing(std::move(locks)); }
-    bool sameProcess(pid_t a, pid_t b) override;
-    bool inGroup(pid_t pid, gid_t group) override;
+    bool sameProcess(pid_t a, pid_t b) override { return callers::sameGroup(a, b); }
+    bool inGroup(pid_t pid, gid_t group) override { return callers::inGroup(pid, group); }
     Remover remover(client::Client& client, pid_t pid) override;
 
     Task<> dropPagesOf(u64 ino);
+
+    callers::Process lastRemover_;
+    Monotonic removerSeenAt_;
 };
 
 template <class... Parameters>

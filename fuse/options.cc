@@ -195,8 +195,8 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
     return options;
 }
 
-std::string libfuseOptions(const MountOptions& options) {
-    std::string text = "default_permissions,fsname=skua,subtype=skua";
+std::string libfuseOptions(const MountOptions& options, const std::string& source) {
+    std::string text = "default_permissions,subtype=skua";
     if (options.allow_other && !options.owner_only) text += ",allow_other";
     if (options.read_only) text += ",ro";
     if (!(options.flags & MS_NOSUID)) text += ",suid";
@@ -210,7 +210,7 @@ std::string libfuseOptions(const MountOptions& options) {
     // A kernel without SELinux refuses labels. mount(8) leaves them out there, too.
     if (::access("/sys/fs/selinux/enforce", F_OK) == 0)
         for (const std::string& label : options.labels) text += "," + forLibfuse(label);
-    return text;
+    return text + "," + forLibfuse("fsname=" + source);
 }
 
 } // namespace skua::fuse

@@ -38,7 +38,7 @@ struct MountOptions : vfs::Options {
 Result<MountOptions> parseOptions(const std::vector<std::string>& words);
 // What each of ours means, for --help.
 std::string optionHelp();
-// What to tell libfuse: "default_permissions,fsname=skua,...".
-std::string libfuseOptions(const MountOptions& options);
+// What to tell libfuse: "default_permissions,subtype=skua,...". `source` is what the table of mounts shows.
+std::string libfuseOptions(const MountOptions& options, const std::string& source);
 
 } // namespace skua::fuse

@@ -82,15 +82,6 @@ std::string shownSource(const std::string& source, const std::vector<std::string
     return shown;
 }
 
-std::string sourceOption(const std::string& shown) {
-    std::string option = "fsname=";
-    for (const char c : shown) {
-        if (c == ',' || c == '\\') option += '\\';
-        option += c;
-    }
-    return option;
-}
-
 bool alreadyMounted(const std::string& shown, const std::string& point) {
     const client::MountLine there = client::mountLineOf(point);
     struct statfs space; // unlike stat(), this always reaches the driver

@@ -30,8 +30,6 @@ std::string kernelPathOf(const std::string& point);
 Result<std::string> configOfSource(const std::string& source);
 // What the table of mounts shows as the source. `mount -a` skips a line of /etc/fstab only if that is the line's source.
 std::string shownSource(const std::string& source, const std::vector<std::string>& options);
-// The option that tells it to libfuse.
-std::string sourceOption(const std::string& shown);
 // A working mount of this source is there.
 bool alreadyMounted(const std::string& shown, const std::string& point);
 // For -s: the options that are understood. The others are named on stderr.

@@ -46,7 +46,7 @@ double Caches::nameTimeout(const Node& node) const {
     const MountOptions& options = mount_.options;
     // Nodes remembers only a few names of a file with many links.
     const bool one_name = node.directory() || node.attributes.nlink == 1;
-    const bool watched = expireNames && one_name && mount_.client.metadata.watches().alive(node.dir.shard());
+    const bool watched = expiresNames() && one_name && mount_.client.metadata.watches().alive(node.dir.shard());
     const double seconds = watched ? options.watched_entry_timeout : options.entry_timeout;
     if (!node.directory() && !S_ISLNK(node.attributes.mode)) return seconds;
     const double age = static_cast<double>(mount_.clock.now().value - node.heardAt) / kSecond; // a listing may be read slowly
@@ -73,7 +73,7 @@ Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
 
 bool Caches::follows(const Node& node) const {
     const bool pages = kernel(node).editors > 0 || node.uses.handles() > node.uses.direct() || Sizes::behind(node);
-    return pages && node.content && !node.oursAlone() && mount_.dropPages;
+    return pages && node.content && !node.oursAlone() && mount_.notifier;
 }
 
 Task<> Caches::followAll(std::vector<NodePtr> nodes) {
@@ -117,27 +117,27 @@ Task<> Caches::dropOldPages(NodePtr node) {
 }
 
 Task<> Caches::writeBack(NodePtr node) {
-    if (kernel(node).editors == 0 || !offThread) co_return Ok{};
+    if (kernel(node).editors == 0 || !mount_.notifier) co_return Ok{};
     for (bool written = false; !written;) { // without a limit, because the pages must not be lost
-        const auto dropped = co_await mount_.dropPages(node->ino);
+        const auto dropped = co_await mount_.notifier->dropPages(node->ino);
         written = dropped.has_value();
     }
     co_return Ok{};
 }
 
 Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
-    if (kernel(node).editors == 0 || !offThread) co_return false;
+    if (kernel(node).editors == 0 || !mount_.notifier) co_return false;
     for (const auto& [_, handle] : mount_.openFiles.all())
         if (handle->node() == node && handle->edits()) processes.insert(handle->opener());
     bool mapped = false;
-    const Job job = [&processes, &mapped, ino = node->ino](const Session&) {
+    auto job = mount_.notifier->run([&processes, &mapped, ino = node->ino] {
         const auto may_have_mapped = [ino](pid_t pid) {
             const auto inodes = callers::sharedMappings(pid);
             return !inodes || inodes->contains(ino);
         };
         mapped = std::ranges::any_of(processes, may_have_mapped);
-    };
-    co_await offThread(job);
+    });
+    co_await job;
     if (mapped) co_await writeBack(node);
     co_return mapped;
 }
@@ -147,12 +147,13 @@ Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
 Task<> Caches::removeIfStale(NodePtr node, Name name) {
     const auto named = co_await mount_.client.metadata.checkNamed(name.dir, name.name, node->id);
     if (named) co_return Ok{};
-    if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !offThread) {
+    if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !mount_.notifier) {
         expire(name);
         co_return Ok{};
     }
-    const Job job = [&name, dir = mount_.nodes.inoOf(name.dir)](const Session& session) { session.removeName(dir, name.name); };
-    co_await offThread(job);
+    const u64 dir = mount_.nodes.inoOf(name.dir);
+    auto job = mount_.notifier->run([&] { mount_.notifier->session.removeName(dir, name.name); });
+    co_await job;
     co_return Ok{};
 }
 
@@ -205,17 +206,22 @@ void Caches::missed(ShardId shard) {
     }
 }
 
+bool Caches::expiresNames() const { return mount_.notifier && mount_.notifier->session.expiresNames(); }
+
 void Caches::expire(const Name& name) {
-    if (!expireNames || toExpire_.size() >= kMostToExpire) return;
+    if (!expiresNames() || toExpire_.size() >= kMostToExpire) return;
     toExpire_.emplace(mount_.nodes.inoOf(name.dir), name.name);
     if (!std::exchange(telling_, true)) mount_.start(tellKernel());
 }
 
 Task<> Caches::tellKernel() {
     while (!toExpire_.empty()) {
-        const KernelNames names = std::exchange(toExpire_, {});
+        const auto names = std::exchange(toExpire_, {});
         roundsBegun_++;
-        co_await expireNames(names);
+        auto job = mount_.notifier->run([&] {
+            for (const auto& [dir, name] : names) mount_.notifier->session.expireName(dir, name);
+        });
+        co_await job;
         roundsTold_++;
         told_.pulse();
     }

@@ -4,7 +4,6 @@
 // locks do not depend on any of this: they ask the shard (names.h).
 #pragma once
 
-#include <functional>
 #include <list>
 #include <set>
 #include "fuse/cache/kernel_node.h"
@@ -12,12 +11,9 @@
 namespace skua::fuse {
 
 class Mount;
-class Session;
 
 class Caches {
 public:
-    using KernelNames = std::set<std::pair<u64, std::string>>; // the directory's number, and a name in it
-
     explicit Caches(Mount& mount) : mount_(mount) {}
 
     // Seconds, for a reply to the kernel.
@@ -49,13 +45,8 @@ public:
     void changed(const Name& name, InodeId target);
     void missed(ShardId shard);
 
-    // Makes the kernel look these names up again. Null: this kernel cannot do that safely.
-    std::function<Task<>(const KernelNames&)> expireNames;
-    // Runs a job that may wait for the kernel on a thread that does not serve. Null without a kernel.
-    using Job = std::function<void(const Session&)>;
-    std::function<Task<>(const Job&)> offThread;
-
 private:
+    bool expiresNames() const; // False: this kernel cannot do that safely.
     void expire(const Name& name);
     Task<> tellKernel();
     Task<> dropOldPages(NodePtr node);
@@ -64,7 +55,7 @@ private:
     Task<> removeIfStale(NodePtr node, Name name);
 
     Mount& mount_;
-    KernelNames toExpire_;
+    std::set<std::pair<u64, std::string>> toExpire_; // the directory's number, and a name in it
     bool telling_ = false;
     u64 roundsBegun_ = 0, roundsTold_ = 0; // of tellKernel()
     Event told_;

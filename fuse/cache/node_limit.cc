@@ -33,7 +33,7 @@ bool NodeLimit::admitsListed() {
 void NodeLimit::grown() {
     const u64 limit = mount_.options.names_mib << 20, bytes = mount_.nodes.bytes();
     again_ = std::min(again_, bytes + std::max(limit, bytes) / 16);
-    if (pruning_ || !kernelPrunes_ || !mount_.caches.offThread || bytes < std::max(limit / 4 * 3, again_)) return;
+    if (pruning_ || !kernelPrunes_ || !mount_.notifier || bytes < std::max(limit / 4 * 3, again_)) return;
     again_ = bytes + std::max(limit, bytes) / 16;
     pruning_ = true;
     mount_.start(prune());
@@ -43,8 +43,8 @@ Task<> NodeLimit::prune() {
     const auto bytes = static_cast<double>(mount_.nodes.bytes()), wanted = static_cast<double>(mount_.options.names_mib << 19);
     const std::vector<u64> numbers = oldestOf(mount_.nodes.all(), 1 - wanted / bytes);
     bool done = false;
-    const Caches::Job job = [&](const Session& session) { done = session.prune(numbers); };
-    co_await mount_.caches.offThread(job);
+    auto job = mount_.notifier->run([&] { done = mount_.notifier->session.prune(numbers); });
+    co_await job;
     if (!done) log::info("this kernel keeps unused files in memory, so the mount can grow beyond -o names_mib");
     kernelPrunes_ = done;
     pruning_ = false;

@@ -42,8 +42,8 @@ Task<Result<>> Sizes::reveal(NodePtr node, Pages pages) {
 
 Task<Result<>> Sizes::change(NodePtr node, PageWork& work, Pages pages) {
     const std::shared_ptr<vfs::Content> content = node->content;
-    if (!mount_.dropPages || (!content && pages != Pages::kDrop)) co_return Ok{};
-    if (!content) co_return co_await mount_.dropPages(node->ino); // The file was closed meanwhile, but its pages stay.
+    if (!mount_.notifier || (!content && pages != Pages::kDrop)) co_return Ok{};
+    if (!content) co_return co_await mount_.notifier->dropPages(node->ino); // The file was closed meanwhile, but its pages stay.
     if (shownSize(*content) != content->size()) co_await awaitReaders(node, work);
     // Otherwise the first READ could bring yet another version.
     if (content->former() || pages == Pages::kUnknown) (void)co_await content->ensureBase();
@@ -57,7 +57,7 @@ Task<Result<>> Sizes::change(NodePtr node, PageWork& work, Pages pages) {
     if (!longer && !edited && pages == Pages::kLeave) co_return Ok{};
     const Attributes version = content->committed() ? *content->committed() : Attributes();
     work.invalidations++;
-    CO_TRY_OK(co_await mount_.dropPages(node->ino));
+    CO_TRY_OK(co_await mount_.notifier->dropPages(node->ino));
     kernel(node).show(version);
     if (longer) co_await raise(node);
     co_return Ok{};
@@ -83,11 +83,12 @@ Task<> Sizes::raise(NodePtr node) {
     const client::FileReader::Gone late = [&] { return mount_.clock.now().value >= until; };
     const auto last = co_await content->readFormer(size - 1, 1, &late);
     if (!last || last->empty() || shownSize(*content) < size || kernel(node).editors > 0) co_return Ok{};
-    const Caches::Job store = [ino = node->ino, at = size - 1, byte = *last->front().data()](const Session& session) {
-        session.storeByte(ino, at, byte);
-    };
-    co_await mount_.caches.offThread(store);
-    if (content->changedAt() != changed) (void)co_await mount_.dropPages(node->ino); // a program may have written that byte
+    const u8 byte = *last->front().data();
+    auto store =
+        mount_.notifier->run([this, ino = node->ino, size, byte] { mount_.notifier->session.storeByte(ino, size - 1, byte); });
+    co_await store;
+    if (content->changedAt() != changed)
+        (void)co_await mount_.notifier->dropPages(node->ino); // a program may have written that byte
     co_return Ok{};
 }
 

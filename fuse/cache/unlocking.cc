@@ -20,11 +20,11 @@ Task<std::set<u64>> changedInMemory(Mount& mount, NodePtr locked, std::set<pid_t
     std::set<u64> editable, changed;
     for (const auto& [_, handle] : mount.openFiles.all())
         if (handle->edits() && handle->node() != locked) editable.insert(handle->node()->ino);
-    if (editable.empty() || !mount.caches.offThread) co_return changed;
-    const Caches::Job look = [&](const Session&) {
+    if (editable.empty() || !mount.notifier) co_return changed;
+    auto look = mount.notifier->run([&] {
         for (const pid_t pid : processes) changed.merge(callers::dirtyMappings(pid, editable));
-    };
-    co_await mount.caches.offThread(look);
+    });
+    co_await look;
     co_return changed;
 }
 

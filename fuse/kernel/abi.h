@@ -28,7 +28,9 @@
 
 namespace skua::fuse::abi {
 
-inline constexpr u32 kOverIoUring = 1u << (41 - 32); // in flags2 of INIT, offered and accepted
+inline constexpr u32 kOverIoUring = 1u << (41 - 32);       // in flags2 of INIT, offered and accepted
+inline constexpr u32 kHasExpireOnly = 1u << (35 - 32);     // in flags2; Linux 6.5
+inline constexpr u32 kDirectIoAllowMmap = 1u << (36 - 32); // in flags2; Linux 6.6
 inline constexpr u32 kRegister = 1, kCommitAndFetch = 2;
 
 // A notification (7.45, Linux 6.18): the kernel forgets those of the inodes that nobody uses. Their numbers follow the struct.

@@ -52,6 +52,12 @@ std::optional<u64> sharedInode(const std::string& line) {
 u64 bit(int number) { return 1ull << (number - 1); }
 } // namespace
 
+Process processOf(pid_t thread) {
+    const auto pid = static_cast<u32>(numberBehind(contents(procPath(thread, "/status")), "\nTgid:", 10));
+    const std::string name = contents(procPath(static_cast<pid_t>(pid), "/comm"));
+    return {thread, pid, name.substr(0, name.find('\n'))};
+}
+
 bool sameGroup(pid_t a, pid_t b) {
     if (a == b || a == 0 || b == 0) return true;
     return access((procPath(a, "/task/") + std::to_string(b)).c_str(), F_OK) == 0;
@@ -71,11 +77,8 @@ bool hasDescriptor(pid_t pid, u64 ino) {
     if (!dir) return false;
     bool found = false;
     while (const dirent* entry = readdir(dir)) {
-        if (entry->d_name[0] == '.') continue;
-        const std::string info = contents(folder + "/" + entry->d_name);
-        if (numberBehind(info, "\nino:\t", 10) != ino) continue;
-        found = true;
-        break;
+        found = entry->d_name[0] != '.' && numberBehind(contents(folder + "/" + entry->d_name), "\nino:\t", 10) == ino;
+        if (found) break;
     }
     closedir(dir);
     return found;

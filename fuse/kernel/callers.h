@@ -5,10 +5,19 @@
 #include <sys/types.h>
 #include <optional>
 #include <set>
+#include <string>
 #include <vector>
 #include "core/base/types.h"
 
 namespace skua::fuse::callers {
+
+struct Process {
+    pid_t thread = 0; // the one that was asked about
+    u32 pid = 0;
+    std::string program; // empty: the thread is not visible here
+};
+// Threads may have names of their own, so the name is that of the process.
+Process processOf(pid_t thread);
 
 bool sameGroup(pid_t a, pid_t b); // threads of one process
 bool ended(pid_t pid);

@@ -100,7 +100,6 @@ struct Queue::Entry final : Completion {
         } else if (result == -ENOTCONN || result == -ECONNABORTED || result == -ECANCELED) {
             state = State::Gone;
             queue.hangUp();
-            queue.checkFinished();
         } else {                // the kernel takes back its offer: it sends all to /dev/fuse
             CHECK(!registered); // else: a commit that the kernel does not know, somebody would wait for ever
             state = State::Idle;
@@ -151,7 +150,7 @@ struct Queue::Entry final : Completion {
         opcode = in.opcode;
         begun = queue.session_.ring_.now().value;
         const bool answered = in.opcode != FUSE_FORGET && in.opcode != FUSE_BATCH_FORGET;
-        feed(at, size);
+        queue.session_.process(at, size);
         if (!answered) return release();
         auto& early = queue.session_.early_;
         auto found = std::find_if(early.begin(), early.end(), [&](const Interrupt& i) { return i.request == kernelUnique; });
@@ -159,14 +158,6 @@ struct Queue::Entry final : Completion {
         const Interrupt interrupt = *found;
         early.erase(found);
         if (state == State::Handling) queue.interrupt(interrupt);
-    }
-
-    void feed(std::byte* at, std::size_t size) {
-        fuse_buf buffer{};
-        buffer.size = size;
-        buffer.mem = at;
-        buffer.fd = -1;
-        fuse_session_process_buf(queue.session_.se_, &buffer);
     }
 
     // `iov[0]` is libfuse's fuse_out_header, the rest goes behind it.
@@ -314,7 +305,6 @@ void Queue::deviceReady(int) {
 void Queue::deviceGone(int) {
     watching_ = false;
     hangUp();
-    checkFinished();
 }
 
 // libfuse would keep an interrupt that comes before its request only until any other request comes,
@@ -330,23 +320,19 @@ bool Queue::interrupt(const Interrupt& i) {
         in.header.opcode = FUSE_INTERRUPT;
         in.header.unique = i.unique;
         in.body.unique = e.tag();
-        e.feed(reinterpret_cast<std::byte*>(&in), sizeof in);
+        session_.process(&in, sizeof in);
         return true;
     }
     return false;
 }
 
 void Queue::hangUp() {
-    if (ended_) return;
     ended_ = true;
-    session_.hungUp();
     checkFinished();
 }
 
 void Queue::checkFinished() {
-    if (told_ || !finished()) return;
-    told_ = true;
-    session_.queueFinished();
+    if (ended_) session_.queueEnded();
 }
 
 const Queue::Asked& Queue::asked() { return being; }

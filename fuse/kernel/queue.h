@@ -77,7 +77,7 @@ private:
     std::vector<Entry*> toLend_;      // registered or committed at the next prepare()
     std::vector<Entry*> idle_;        // ready for a request from /dev/fuse
     unsigned lent_ = 0, handled_ = 0; // entries that are the kernel's, the file system's
-    bool ended_ = false, polling_ = false, watching_ = false, told_ = false;
+    bool ended_ = false, polling_ = false, watching_ = false;
     MemberCompletion<Queue, &Queue::deviceReady> deviceReady_{*this};
     MemberCompletion<Queue, &Queue::deviceGone> deviceGone_{*this};
 };

@@ -21,9 +21,7 @@ namespace {
 
 constexpr std::size_t kMaxEarly = 64;
 constexpr u32 kHandleKillPrivV2 = 1u << 28;
-constexpr u32 kHasExpireOnly = 1u << (35 - 32); // in flags2
 constexpr u32 kExpireOnly = 1;
-constexpr u32 kDirectIoAllowMmap = 1u << (36 - 32); // in flags2; Linux 6.6
 
 // Queue numbers are CPU numbers, and the kernel waits for as many queues as there may ever be CPUs. 0: not known, as in a
 // container without /sys.
@@ -40,10 +38,10 @@ Error systemError(const char* what) { return Error(Code::Io, std::string(what) +
 
 } // namespace
 
-Result<std::unique_ptr<Session>> Session::make(Ring& ring, Loops& loops, fuse_args& args, const fuse_lowlevel_ops& ops,
-                                               void* user, const std::string& mountpoint, SessionOptions options) {
-    std::unique_ptr<Session> session(new Session(ring, loops, user, mountpoint, options));
-    TRY_OK(session->mount(args, ops));
+Result<std::unique_ptr<Session>> Session::make(Ring& ring, Loops& loops, const fuse_lowlevel_ops& ops, void* user,
+                                               SessionOptions options) {
+    std::unique_ptr<Session> session(new Session(ring, loops, std::move(options)));
+    TRY_OK(session->mount(ops, user));
     TRY_OK(session->init());
     // No request comes before every queue has been prepared and submitted once.
     const u16 queues = session->overIoUring_ ? possibleCpus() : u16{1};
@@ -51,20 +49,24 @@ Result<std::unique_ptr<Session>> Session::make(Ring& ring, Loops& loops, fuse_ar
     return session;
 }
 
-Result<> Session::mount(fuse_args& args, const fuse_lowlevel_ops& ops) {
+Result<> Session::mount(const fuse_lowlevel_ops& ops, void* user) {
     if (access("/dev/fuse", R_OK | W_OK) != 0)
         return Error(Code::NotSupported,
                      "/dev/fuse cannot be used here (" + std::string(std::strerror(errno)) +
                          "); check its permissions, or in a container: docker run --device /dev/fuse --cap-add SYS_ADMIN");
-    if (!(se_ = fuse_session_new(&args, &ops, sizeof ops, user_))) return Error(Code::Invalid, "an option is unknown");
-    if (fuse_session_mount(se_, mountpoint_.c_str())) {
+    fuse_args args = FUSE_ARGS_INIT(0, nullptr);
+    for (const char* word : {"skua-fuse", "-o", options_.libfuse.c_str()}) fuse_opt_add_arg(&args, word);
+    se_ = fuse_session_new(&args, &ops, sizeof ops, user);
+    fuse_opt_free_args(&args);
+    if (!se_) return Error(Code::Invalid, "an option is unknown");
+    if (fuse_session_mount(se_, options_.mountpoint.c_str())) {
         fuse_session_destroy(se_);
         se_ = nullptr;
-        return Error(Code::Denied, mountpoint_ +
+        return Error(Code::Denied, options_.mountpoint +
                                        " could not be mounted (see above); in a container: "
                                        "docker run --device /dev/fuse --cap-add SYS_ADMIN");
     }
-    if (const auto mounted = client::mountedAt(mountpoint_)) number_ = mounted->device;
+    if (const auto mounted = client::mountedAt(options_.mountpoint)) number_ = mounted->device;
     device_ = fcntl(fuse_session_fd(se_), F_DUPFD_CLOEXEC, 3);
     if (device_ < 0) return systemError("dup of /dev/fuse");
     fcntl(device_, F_SETFL, O_NONBLOCK);
@@ -83,38 +85,23 @@ Session::~Session() {
     if (device_ >= 0) close(device_);
 }
 
-void Session::dropPages(u64 ino) const {
-    struct {
-        fuse_out_header header;
-        fuse_notify_inval_inode_out inode;
-    } message{};
-    message.header.len = sizeof message;
-    message.header.error = FUSE_NOTIFY_INVAL_INODE;
-    message.inode.ino = ino;
-    (void)!::write(device_, &message, sizeof message); // refused: it knows nothing of the inode
+template <class Body>
+bool Session::notify(i32 code, const Body& body, const void* rest, std::size_t rest_size) const {
+    fuse_out_header header{static_cast<u32>(sizeof header + sizeof body + rest_size), code, 0};
+    const iovec parts[] = {
+        {&header, sizeof header}, {const_cast<Body*>(&body), sizeof body}, {const_cast<void*>(rest), rest_size}};
+    return ::writev(device_, parts, rest ? 3 : 2) >= 0;
 }
 
+void Session::dropPages(u64 ino) const { notify(FUSE_NOTIFY_INVAL_INODE, fuse_notify_inval_inode_out{ino, 0, 0}); }
+
 void Session::storeByte(u64 ino, u64 offset, u8 byte) const {
-    struct {
-        fuse_out_header header;
-        fuse_notify_store_out store;
-    } message{{}, {ino, offset, sizeof byte, 0}};
-    message.header.len = sizeof message + sizeof byte;
-    message.header.error = FUSE_NOTIFY_STORE;
-    const iovec parts[] = {{&message, sizeof message}, {&byte, sizeof byte}};
-    (void)!::writev(device_, parts, 2); // refused: it knows nothing of the inode
+    notify(FUSE_NOTIFY_STORE, fuse_notify_store_out{ino, offset, sizeof byte, 0}, &byte, sizeof byte);
 }
 
 void Session::expireName(u64 dir, const std::string& name, bool only) const {
-    struct {
-        fuse_out_header header;
-        u64 dir;
-        u32 length, flags;
-    } message{{}, dir, static_cast<u32>(name.size()), only ? kExpireOnly : 0};
-    message.header.len = static_cast<u32>(sizeof message + name.size() + 1);
-    message.header.error = FUSE_NOTIFY_INVAL_ENTRY;
-    const iovec parts[] = {{&message, sizeof message}, {const_cast<char*>(name.c_str()), name.size() + 1}};
-    (void)!::writev(device_, parts, 2); // refused: it does not know the name
+    const fuse_notify_inval_entry_out body{dir, static_cast<u32>(name.size()), only ? kExpireOnly : 0};
+    notify(FUSE_NOTIFY_INVAL_ENTRY, body, name.c_str(), name.size() + 1);
 }
 
 bool Session::connected() const {
@@ -124,12 +111,12 @@ bool Session::connected() const {
 
 void Session::unmount() {
     // The mount may be gone from here, and live on in another mount namespace.
-    const auto there = client::mountedAt(mountpoint_);
+    const auto there = client::mountedAt(options_.mountpoint);
     if (!number_.empty() && (!there || there->device != number_)) return;
     fuse_session_unmount(se_);
     // libfuse takes a connection that was aborted for one that was unmounted, and leaves a dead mount.
     struct stat st;
-    if (stat(mountpoint_.c_str(), &st) && errno == ENOTCONN) umount2(mountpoint_.c_str(), MNT_DETACH);
+    if (stat(options_.mountpoint.c_str(), &st) && errno == ENOTCONN) umount2(options_.mountpoint.c_str(), MNT_DETACH);
 }
 
 // Of this thread: the session whose INIT is being answered (writeReply gets libfuse's userdata).
@@ -138,31 +125,30 @@ static thread_local Session* serving = nullptr;
 
 Result<> Session::init() {
     std::vector<std::byte> request(FUSE_MIN_READ_BUFFER);
-    pollfd ready{};
-    ready.fd = device_;
-    ready.events = POLLIN;
+    pollfd ready{device_, POLLIN, 0};
     if (::poll(&ready, 1, 10'000) <= 0) return Error(Code::Unavailable, "the kernel sent no INIT within 10 s");
     const ssize_t n = ::read(device_, request.data(), request.size());
     if (n < 0) return systemError("read of /dev/fuse");
     const auto& header = *reinterpret_cast<const fuse_in_header*>(request.data());
     const auto& in = *reinterpret_cast<const fuse_init_in*>(&header + 1);
     if (header.opcode != FUSE_INIT) return Error(Code::Io, "the kernel's first request is not INIT");
-    overIoUring_ =
-        options_.io_uring && ring_.hasIoUring() && (in.flags & FUSE_INIT_EXT) && (in.flags2 & kOverIoUring) && possibleCpus() > 0;
-    offersKillPriv_ = in.flags & kHandleKillPrivV2;
-    offersParallel_ = in.flags & FUSE_PARALLEL_DIROPS;
-    directIo_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kDirectIoAllowMmap);
-    expiresNames_ = (in.flags & FUSE_INIT_EXT) && (in.flags2 & kHasExpireOnly);
+    offered_ = in.flags;
+    offered2_ = in.flags & FUSE_INIT_EXT ? in.flags2 : 0;
+    overIoUring_ = options_.io_uring && ring_.hasIoUring() && (offered2_ & kOverIoUring) && possibleCpus() > 0;
     initUnique_ = header.unique;
-    fuse_buf buffer{};
-    buffer.size = static_cast<std::size_t>(n);
-    buffer.mem = request.data();
-    buffer.fd = -1;
     initialising = serving = this;
-    fuse_session_process_buf(se_, &buffer);
+    process(request.data(), static_cast<std::size_t>(n));
     initialising = nullptr;
     if (!payload_) return Error(Code::Io, "INIT failed: the kernel speaks another FUSE");
     return Ok{};
+}
+
+void Session::process(void* request, std::size_t size) {
+    fuse_buf buffer{};
+    buffer.size = size;
+    buffer.mem = request;
+    buffer.fd = -1;
+    fuse_session_process_buf(se_, &buffer);
 }
 
 // What libfuse answers, and what it has never heard of: io_uring, that writes take away setuid here (else
@@ -170,18 +156,13 @@ Result<> Session::init() {
 ssize_t Session::answerInit(fuse_out_header header, const iovec& body) {
     fuse_init_out out{};
     std::memcpy(&out, body.iov_base, std::min(body.iov_len, sizeof out));
-    if (overIoUring_) {
-        out.flags |= FUSE_INIT_EXT;
-        out.flags2 |= kOverIoUring;
-    }
-    if (directIo_) {
-        out.flags |= FUSE_INIT_EXT;
-        out.flags2 |= kDirectIoAllowMmap;
-    }
-    if (offersKillPriv_) out.flags |= kHandleKillPrivV2;
+    const u32 flags2 = (overIoUring_ ? kOverIoUring : 0) | (offered2_ & kDirectIoAllowMmap);
+    if (flags2 != 0) out.flags |= FUSE_INIT_EXT;
+    out.flags2 |= flags2;
+    out.flags |= offered_ & kHandleKillPrivV2;
     // libfuse 3.14 takes the wish for it and does not pass it on: then who lists a directory keeps all others out of it, and
     // those could not even be killed.
-    if (offersParallel_) out.flags |= FUSE_PARALLEL_DIROPS;
+    out.flags |= offered_ & FUSE_PARALLEL_DIROPS;
     const std::size_t pages = out.flags & FUSE_MAX_PAGES ? out.max_pages : 32;
     payload_ = std::max(
         {std::size_t{FUSE_MIN_READ_BUFFER}, std::size_t{out.max_write}, pages * static_cast<std::size_t>(getpagesize())});
@@ -202,10 +183,8 @@ bool Session::prune(std::span<const u64> inos) const {
     constexpr std::size_t kTogether = 4096;
     for (std::size_t at = 0; at < inos.size(); at += kTogether) {
         const std::span<const u64> some = inos.subspan(at, std::min(kTogether, inos.size() - at));
-        NotifyPrune body{.count = static_cast<u32>(some.size())};
-        fuse_out_header header{static_cast<u32>(sizeof header + sizeof body + some.size_bytes()), kNotifyPrune, 0};
-        const iovec iov[] = {{&header, sizeof header}, {&body, sizeof body}, {const_cast<u64*>(some.data()), some.size_bytes()}};
-        if (::writev(device_, iov, 3) < 0) return errno != EINVAL;
+        const NotifyPrune body{.count = static_cast<u32>(some.size())};
+        if (!notify(kNotifyPrune, body, some.data(), some.size_bytes())) return errno != EINVAL;
     }
     return true;
 }
@@ -233,16 +212,9 @@ std::string Session::asked() const {
     return text;
 }
 
-void Session::hungUp() {
-    bool all = true;
-    for (auto& q : queues_) all = all && q->ended();
-    if (all) ended_.set();
-}
-
-void Session::queueFinished() {
-    for (auto& q : queues_)
-        if (!q->finished()) return;
-    finished_.set();
+void Session::queueEnded() {
+    if (std::ranges::all_of(queues_, &Queue::ended)) ended_.set();
+    if (std::ranges::all_of(queues_, &Queue::finished)) finished_.set();
 }
 
 } // namespace skua::fuse

@@ -30,6 +30,8 @@ namespace skua::fuse {
 inline constexpr unsigned kPlacesForLocks = 256;
 
 struct SessionOptions {
+    std::string mountpoint;
+    std::string libfuse;  // its options, as for -o
     bool io_uring = true; // false: /dev/fuse even where the kernel offers more
     unsigned depth = 64;  // requests in flight per queue; memory is used as it is touched
 };
@@ -38,15 +40,15 @@ class Session {
 public:
     // Mounts, and answers INIT. `user` is what fuse_req_userdata() gives to the operations. Serves as soon as
     // the ring runs. The rings of `loops` need sqe128, too. The Error says what to do.
-    static Result<std::unique_ptr<Session>> make(Ring& ring, Loops& loops, fuse_args& args, const fuse_lowlevel_ops& ops,
-                                                 void* user, const std::string& mountpoint, SessionOptions options);
+    static Result<std::unique_ptr<Session>> make(Ring& ring, Loops& loops, const fuse_lowlevel_ops& ops, void* user,
+                                                 SessionOptions options);
     // After finished(). Unmounts if that has not happened.
     ~Session();
     Session(const Session&) = delete;
 
     bool overIoUring() const { return overIoUring_; }
     fuse_session* raw() { return se_; }
-    bool directIo() const { return directIo_; } // files that are open so can be mapped too
+    bool directIo() const { return offered2_ & abi::kDirectIoAllowMmap; } // files that are open so can be mapped too
     const char* transport() const { return overIoUring_ ? "io_uring" : "dev_fuse"; }
 
     // The device number of the file system, "0:52"; empty without /proc.
@@ -75,32 +77,33 @@ public:
     void removeName(u64 dir, const std::string& name) const { expireName(dir, name, false); }
     // The kernel forgets those of these inodes that nobody uses. On a thread that does not serve. False: it cannot do that.
     bool prune(std::span<const u64> inos) const;
-    bool expiresNames() const { return expiresNames_; }
+    bool expiresNames() const { return offered2_ & abi::kHasExpireOnly; }
     // Takes the mount point away at once; `ended` comes when its last user has gone. On a thread that does
     // not serve: the kernel may send requests (dirty pages) and wait for them. Another mount that has taken its place stays.
     void unmount();
 
 private:
     friend Queue;
-    Session(Ring& ring, Loops& loops, void* user, std::string mountpoint, SessionOptions options)
-        : ring_(ring), loops_(loops), user_(user), mountpoint_(std::move(mountpoint)), options_(options) {}
-    Result<> mount(fuse_args& args, const fuse_lowlevel_ops& ops);
+    Session(Ring& ring, Loops& loops, SessionOptions options) : ring_(ring), loops_(loops), options_(std::move(options)) {}
+    Result<> mount(const fuse_lowlevel_ops& ops, void* user);
     Result<> init();
     static ssize_t writeReply(int, iovec* iov, int count, void* self);
     ssize_t answerInit(fuse_out_header header, const iovec& body);
     void interrupt(const Queue::Interrupt& i);
-    void hungUp();
-    void queueFinished();
+    void queueEnded(); // again after each of its last requests
+    void process(void* request, std::size_t size);
+    // False, with errno: the kernel has refused it, usually because it does not know the inode or the name.
+    template <class Body>
+    bool notify(i32 code, const Body& body, const void* rest = nullptr, std::size_t rest_size = 0) const;
 
     Ring& ring_;
     Loops& loops_;
-    void* const user_;
-    const std::string mountpoint_;
     std::string number_;
     const SessionOptions options_;
     fuse_session* se_ = nullptr;
     int device_ = -1; // ours, so that libfuse closing its own at unmount() changes nothing
-    bool overIoUring_ = false, offersKillPriv_ = false, offersParallel_ = false, directIo_ = false, expiresNames_ = false;
+    bool overIoUring_ = false;
+    u32 offered_ = 0, offered2_ = 0; // flags and flags2 of the kernel's INIT
     u64 initUnique_ = 0;
     std::size_t payload_ = 0; // the largest that a request or a reply can be, less its header
     std::vector<std::unique_ptr<Queue>> queues_;

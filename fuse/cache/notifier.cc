@@ -1,26 +1,26 @@
-#include "fuse/cache/page_drops.h"
+#include "fuse/cache/notifier.h"
 
 #include "fuse/kernel/session.h"
 #include "fuse/mount.h"
 
 namespace skua::fuse {
 
-Task<Result<>> PageDrops::drop(Mount& mount, const Session& session, u64 ino) {
+Task<Result<>> Notifier::dropPages(u64 ino) {
     constexpr u64 kDroppedWithin = 10 * kSecond;
     const auto [at, idle] = next_.try_emplace(ino);
     if (!at->second) at->second = std::make_shared<Event>();
     const std::shared_ptr<Event> done = at->second;
-    if (idle) mount.start(run(session, ino));
-    auto waiting = done->wait(mount.clock, kDroppedWithin);
+    if (idle) mount_.start(dropWhileAsked(ino));
+    auto waiting = done->wait(mount_.clock, kDroppedWithin);
     const bool in_time = co_await waiting;
     if (in_time) co_return Ok{};
     co_return Error(Code::Io, "old bytes of this file are still being read");
 }
 
-Task<> PageDrops::run(const Session& session, u64 ino) {
+Task<> Notifier::dropWhileAsked(u64 ino) {
     while (next_[ino]) {
         const std::shared_ptr<Event> done = std::move(next_[ino]);
-        auto job = threads_.run([&session, ino] { session.dropPages(ino); });
+        auto job = run([this, ino] { session.dropPages(ino); });
         co_await job;
         done->set();
     }
