@@ -11,9 +11,8 @@ using Found = vfs::Paths::Found;
 constexpr std::size_t kLongestValue = 64u << 10; // as on Linux
 
 Task<Result<Found>> findNode(Request& request, std::string path, int flags) {
-    vfs::Paths paths(request.session->vfs, request);
     const auto follow = flags & SKUA_NOFOLLOW ? client::Follow::kNotLast : client::Follow::kLast;
-    co_return co_await paths.find(path, follow);
+    return request.paths->find(std::move(path), follow);
 }
 
 Task<Result<struct skua_stat>> statPath(Request& request, std::string path, int flags) {
@@ -107,15 +106,11 @@ int skua_set_times(skua_fs* fs, const char* path, int flags, const skua_time* at
 }
 
 int64_t skua_get_xattr(skua_fs* fs, const char* path, const char* name, void* value, size_t size) {
-    std::string bytes;
-    const int failed = performInto(bytes, fs, xattrValue, path, name);
-    return failed ? failed : copyOut(bytes, value, size);
+    return performForBytes(value, size, fs, xattrValue, path, name);
 }
 
 int64_t skua_list_xattrs(skua_fs* fs, const char* path, char* names, size_t size) {
-    std::string bytes;
-    const int failed = performInto(bytes, fs, xattrNames, path);
-    return failed ? failed : copyOut(bytes, names, size);
+    return performForBytes(names, size, fs, xattrNames, path);
 }
 
 int skua_set_xattr(skua_fs* fs, const char* path, const char* name, const void* value, size_t size, int flags) {

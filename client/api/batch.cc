@@ -26,19 +26,19 @@ struct Opened : Once {
 };
 
 // The file of one range. The range of a handle follows a rewrite of its file, and that of a path does not.
-// A handle is in use only between take() and letGo(), so closing it never waits for the program's thread.
+// A handle is in use only between acquire() and release(), so closing it never waits for the program's thread.
 class Source {
 public:
     Source(Request& request, Opened& own, const std::string& path) : request_(request), own_(&own), path_(path) {}
     Source(Request& request, skua_file number) : request_(request), number_(number) {}
 
-    Result<> take() {
+    Result<> acquire() {
         if (own_) return Ok{};
         TRY(Use use, request_.session->useForReading(request_, number_));
         use_.emplace(std::move(use));
         return Ok{};
     }
-    void letGo() { use_.reset(); }
+    void release() { use_.reset(); }
     bool follows() const { return !own_; }
     vfs::File& file() { return own_ ? *own_->file : (*use_)->file; }
     std::string path() const { return use_ ? (*use_)->path : path_; }
@@ -140,7 +140,7 @@ private:
 
     // The batch resolves each directory only once.
     Task<Result<>> open(vfs::File& file, std::string path) {
-        vfs::Paths paths(vfs_, batch_);
+        vfs::Paths& paths = *batch_.paths;
         const std::size_t slash = path.rfind('/');
         if (slash == path.npos) co_return co_await paths.open(file, path, O_RDONLY, 0);
         const std::string parent = path.substr(0, slash + 1);
@@ -161,11 +161,11 @@ private:
     Task<> read(std::size_t index, Opened* opened) {
         const Range& range = batch_.ranges[index];
         Source source = opened ? Source(batch_, *opened, range.path) : Source(batch_, range.file);
-        Result<> ready = source.take();
+        Result<> ready = source.acquire();
         if (ready && source.follows()) ready = co_await vfs_.attributes.refresh(source.file().node());
         if (!ready) co_return note(index, source.path(), ready);
         const u64 end = static_cast<u64>(vfs_.attributes.statOf(*source.file().node()).st_size);
-        source.letGo();
+        source.release();
         const u64 back = u64{0} - static_cast<u64>(range.offset);
         const u64 from = range.offset < 0 ? end - std::min(end, back) : std::min(end, static_cast<u64>(range.offset));
         const u64 size = std::min(range.size, end - from);
@@ -180,7 +180,7 @@ private:
     Task<> readSteps(Source& source, std::size_t index, u64 from, u64 size) {
         u64 done = 0;
         for (bool more = true; more && !batch_.gone() && !batch_.ranges[index].unwanted;) {
-            if (const auto taken = source.take(); !taken) co_return note(index, source.path(), taken);
+            if (const auto taken = source.acquire(); !taken) co_return note(index, source.path(), taken);
             const u64 wanted = std::min(size - done, kLargeStep);
             Result<std::vector<Buffer>> pieces = std::vector<Buffer>();
             if (wanted > 0) pieces = co_await source.read(from + done, wanted);
@@ -189,7 +189,7 @@ private:
             for (const Buffer& piece : *pieces) got += piece.size();
             if (const auto same = source.checkUnchanged(got < wanted); !same) co_return note(index, source.path(), same);
             Step step{index, size, done, forAnyThread(source.file(), std::move(*pieces))};
-            source.letGo();
+            source.release();
             co_await batch_.put(std::move(step), got);
             done += got;
             more = got == wanted && done < size;
@@ -237,7 +237,7 @@ Task<> Batch::put(Step step, u64 bytes) {
 Task<Result<Portion>> Batch::takePortion(Request& request, std::shared_ptr<Batch> batch, std::vector<std::size_t> unwanted) {
     if (batch->pid() != request.pid()) co_return request.refuse(EBADF, "the call was begun by the parent process");
     if (!batch->session) {
-        batch->session = request.session;
+        request.session->adopt(*batch);
         batch->session->vfs.start(run(batch));
     }
     for (const std::size_t index : unwanted) batch->ranges[index].unwanted = true;

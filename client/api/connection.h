@@ -86,4 +86,12 @@ struct skua_stat attributesOf(vfs::Vfs& vfs, const vfs::Node& node);
 // For the calls that return a length: it stores `bytes` unless `size` is 0.
 i64 copyOut(const std::string& bytes, void* into, std::size_t size);
 
+template <class... P, class... A>
+i64 performForBytes(void* into, std::size_t size, skua_fs* fs, Task<Result<std::string>> (*work)(Request&, P...),
+                    A... arguments) {
+    std::string bytes;
+    const int failed = performInto(bytes, fs, work, arguments...);
+    return failed ? failed : copyOut(bytes, into, size);
+}
+
 } // namespace skua::api

@@ -100,7 +100,7 @@ void Engine::answerBell() {
     const auto requests = std::exchange(requests_, {});
     hold.unlock();
     for (const auto& request : requests) {
-        request->session = session_;
+        session_->adopt(*request);
         session_->vfs.start(serveRequest(request));
     }
 }

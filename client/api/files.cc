@@ -12,8 +12,7 @@ Task<Result<>> openFile(Request& request, std::string path, skua_file number, in
     const Use handle = request.session->add(number, path);
     handle->readable = (flags & O_ACCMODE) != O_WRONLY;
     handle->writable = (flags & O_ACCMODE) != O_RDONLY;
-    vfs::Paths paths(request.session->vfs, request);
-    co_return co_await paths.open(handle->file, path, flags, mode);
+    co_return co_await request.paths->open(handle->file, path, flags, mode);
 }
 
 Result<Use> useForWriting(Request& request, skua_file number) {

@@ -11,8 +11,13 @@ namespace {
 skua_time timeAt(Wall wall) { return timeFrom(client::timeOf(wall)); }
 std::string absolute(const std::string& path) { return path.empty() || path.starts_with('/') ? path : "/" + path; }
 
+// Returns the length of the array, which is for skua_free().
 template <class T>
-i64 handOver(const std::vector<T>& all, T** array) {
+i64 performForArray(T** array, skua_fs* fs, Task<Result<std::vector<T>>> (*work)(Request&, std::string), const char* path) {
+    if (!array) return missingArgument();
+    *array = nullptr;
+    std::vector<T> all;
+    if (const int failed = performInto(all, fs, work, path)) return failed;
     *array = static_cast<T*>(std::malloc(all.size() * sizeof(T) + 1));
     if (!*array) return fail(ENOMEM, "out of memory");
     std::ranges::copy(all, *array);
@@ -67,11 +72,7 @@ Task<Result<std::vector<skua_snapshot>>> snapshotsOf(Request& request, std::stri
 using namespace skua::api;
 
 int64_t skua_versions(skua_fs* fs, const char* path, skua_version** versions) {
-    if (!versions) return missingArgument();
-    *versions = nullptr;
-    std::vector<skua_version> all;
-    const int failed = performInto(all, fs, versionsOf, path);
-    return failed ? failed : handOver(all, versions);
+    return performForArray(versions, fs, versionsOf, path);
 }
 
 int skua_undelete(skua_fs* fs, const char* path, uint64_t number, const char* to) {
@@ -83,9 +84,5 @@ int skua_create_snapshot(skua_fs* fs, const char* volume, const char* name) { re
 int skua_delete_snapshot(skua_fs* fs, const char* volume, const char* name) { return perform(fs, dropSnapshot, volume, name); }
 
 int64_t skua_snapshots(skua_fs* fs, const char* volume, skua_snapshot** snapshots) {
-    if (!snapshots) return missingArgument();
-    *snapshots = nullptr;
-    std::vector<skua_snapshot> all;
-    const int failed = performInto(all, fs, snapshotsOf, volume);
-    return failed ? failed : handOver(all, snapshots);
+    return performForArray(snapshots, fs, snapshotsOf, volume);
 }

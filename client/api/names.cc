@@ -10,41 +10,31 @@ namespace {
 static_assert(SKUA_NOREPLACE == RENAME_NOREPLACE && SKUA_EXCHANGE == RENAME_EXCHANGE);
 constexpr std::size_t kMostEntries = 1024; // of one call
 
-vfs::Paths pathsOf(Request& request) { return {request.session->vfs, request}; }
-
 Task<Result<>> makeName(Request& request, std::string path, u32 mode, std::string target) {
-    vfs::Paths paths = pathsOf(request);
-    const vfs::NewName wanted{"", mode, 0, target};
-    co_return co_await paths.make(path, wanted);
+    return request.paths->make(std::move(path), {"", mode, 0, std::move(target)});
 }
 
-Task<Result<>> removeName(Request& request, std::string path, bool directory) {
-    vfs::Paths paths = pathsOf(request);
-    if (directory) co_return co_await paths.rmdir(path);
-    co_return co_await paths.unlink(path);
-}
+Task<Result<>> removeFile(Request& request, std::string path) { return request.paths->unlink(std::move(path)); }
+
+Task<Result<>> removeDirectory(Request& request, std::string path) { return request.paths->rmdir(std::move(path)); }
 
 Task<Result<>> renamePath(Request& request, std::string from, std::string to, unsigned flags) {
-    vfs::Paths paths = pathsOf(request);
-    co_return co_await paths.rename(from, to, flags);
+    return request.paths->rename(std::move(from), std::move(to), flags);
 }
 
 Task<Result<>> linkPath(Request& request, std::string existing, std::string path) {
-    vfs::Paths paths = pathsOf(request);
-    co_return co_await paths.link(existing, path);
+    return request.paths->link(std::move(existing), std::move(path));
 }
 
 Task<Result<std::string>> targetOf(Request& request, std::string path) {
-    vfs::Paths paths = pathsOf(request);
-    CO_TRY(const auto found, co_await paths.find(path, client::Follow::kNotLast));
+    CO_TRY(const auto found, co_await request.paths->find(path, client::Follow::kNotLast));
     if (!S_ISLNK(found.node->attributes.mode)) co_return client::pathError(Code::Invalid, path + " is not a symbolic link");
     co_return co_await request.session->vfs.names.readLink(found.node);
 }
 
 Task<Result<>> openDirectory(Request& request, std::string path, skua_file number, int, u32) {
     const Use handle = request.session->add(number, path);
-    vfs::Paths paths = pathsOf(request);
-    CO_TRY(const auto found, co_await paths.find(path, client::Follow::kLast));
+    CO_TRY(const auto found, co_await request.paths->find(path, client::Follow::kLast));
     if (!found.node->directory()) co_return Error(Code::NotDirectory, path);
     handle->listing.emplace(request.session->vfs, found.node);
     co_return Ok{};
@@ -110,9 +100,9 @@ using namespace skua::api;
 
 int skua_mkdir(skua_fs* fs, const char* path, uint32_t mode) { return perform(fs, makeName, path, S_IFDIR | (mode & 01777), ""); }
 
-int skua_rmdir(skua_fs* fs, const char* path) { return perform(fs, removeName, path, true); }
+int skua_rmdir(skua_fs* fs, const char* path) { return perform(fs, removeDirectory, path); }
 
-int skua_unlink(skua_fs* fs, const char* path) { return perform(fs, removeName, path, false); }
+int skua_unlink(skua_fs* fs, const char* path) { return perform(fs, removeFile, path); }
 
 int skua_rename(skua_fs* fs, const char* from, const char* to, int flags) {
     if (flags != 0 && flags != SKUA_NOREPLACE && flags != SKUA_EXCHANGE) return unknownFlags();
@@ -129,9 +119,7 @@ int skua_symlink(skua_fs* fs, const char* target, const char* path) {
 }
 
 int64_t skua_readlink(skua_fs* fs, const char* path, char* target, size_t size) {
-    std::string text;
-    const int failed = performInto(text, fs, targetOf, path);
-    return failed ? failed : copyOut(text, target, size);
+    return performForBytes(target, size, fs, targetOf, path);
 }
 
 skua_file skua_opendir(skua_fs* fs, const char* path) { return openHandle(fs, openDirectory, path, 0, 0); }

@@ -2,7 +2,6 @@
 
 #include <array>
 #include "client/api/skua.h"
-#include "client/vfs/paths/paths.h"
 
 namespace skua::api {
 

@@ -9,7 +9,8 @@
 #include <chrono>
 #include <condition_variable>
 #include <mutex>
-#include "client/vfs/front.h"
+#include <optional>
+#include "client/vfs/paths/paths.h"
 
 namespace skua::api {
 
@@ -44,7 +45,8 @@ public:
     void finish(const Result<>& done);
     void finishUnconnected(const Error& why);
 
-    Session* session = nullptr;
+    Session* session = nullptr; // Session::adopt() sets it, and `paths`.
+    std::optional<vfs::Paths> paths;
     std::string subject;           // for messages
     const bool* closing = nullptr; // The file that the request waits for a lock on is being closed.
 

@@ -46,6 +46,11 @@ Session::Session(client::Client& client) : front(client), vfs(client, front, wit
     vfs.startBackground();
 }
 
+void Session::adopt(Request& request) {
+    request.session = this;
+    request.paths.emplace(vfs, request);
+}
+
 Use Session::add(skua_file number, std::string path) {
     return Use(handles_[number] = std::make_shared<Handle>(vfs, std::move(path)));
 }

@@ -54,6 +54,8 @@ class Session {
 public:
     explicit Session(client::Client& client);
 
+    void adopt(Request& request); // before its work begins
+
     // The handle counts from before it is opened, so that a program that has stopped waiting can close it.
     Use add(skua_file number, std::string path);
     // These four refuse with EBADF or EISDIR.
