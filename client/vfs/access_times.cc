@@ -15,8 +15,7 @@ constexpr u64 kTogether = 16;
 constexpr std::size_t kMostWaiting = 100'000; // more are left out; the next read tries again
 
 Wall mtimeOf(const Node& node) {
-    const bool dirty = node.dirty();
-    return dirty ? node.content->mtime().value_or(node.attributes.mtime) : node.attributes.mtime;
+    return node.dirty() ? node.content->mtime().value_or(node.attributes.mtime) : node.attributes.mtime;
 }
 
 } // namespace

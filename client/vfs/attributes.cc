@@ -13,19 +13,13 @@ namespace {
 constexpr u32 kBlockSize = 1u << 20; // programs read and write in such pieces
 
 // Of a name that is ours alone, or of a file whose attributes wait for its commit.
-void setHere(Vfs& vfs, const NodePtr& node, const shard::SetAttr& set) {
-    Attributes& a = node->attributes;
-    if (set.mode) a.mode = (a.mode & S_IFMT) | *set.mode;
-    if (set.uid) a.uid = *set.uid;
-    if (set.gid) a.gid = *set.gid;
-    if (set.atime_now) a.atime = vfs.now();
-    if (set.atime) a.atime = *set.atime;
-    std::optional<Wall> mtime = set.mtime;
-    if (set.mtime_now) mtime = vfs.now();
-    if (mtime) a.mtime = *mtime;
-    if (mtime && node->content) node->content->setMtime(*mtime);
-    a.ctime = vfs.now();
-    if (node->exclusive) node->deferred.add(node->id, set, a);
+void setHere(Vfs& vfs, const NodePtr& node, shard::SetAttr set) {
+    if (set.atime_now && !set.atime) set.atime = vfs.now();
+    if (set.mtime_now) set.mtime = vfs.now();
+    applyTo(node->attributes, set);
+    if (set.mtime && node->content) node->content->setMtime(*set.mtime);
+    node->attributes.ctime = vfs.now();
+    if (node->exclusive) node->deferred.add(set);
 }
 
 u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
@@ -37,7 +31,6 @@ u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
 
 shard::SetAttr requestOf(Vfs& vfs, const AttributeChange& change, const Node& node, const Caller& caller) {
     shard::SetAttr set;
-    set.inode = node.id;
     if (change.mode) set.mode = *change.mode & 07777;
     set.uid = change.uid;
     set.gid = change.gid;
@@ -94,10 +87,7 @@ Task<Result<>> applyChange(Vfs& vfs, const Call& call, NodePtr node, AttributeCh
         }
         if (!done) co_return done;
     }
-    if (!anything(change)) {
-        if (!change.size) co_return Ok{};
-        co_return co_await vfs.attributes.refresh(node);
-    }
+    if (!anything(change)) co_return co_await vfs.attributes.refresh(node);
     CO_TRY_OK(co_await vfs.attributes.set(node, set));
     if (!chown) co_return Ok{};
     co_return co_await dropPrivileges(vfs, node, call.caller()); // somebody elsewhere may just have set them
@@ -139,10 +129,9 @@ Task<Result<>> AttributeCache::refresh(NodePtr node) {
 
 Task<Result<>> AttributeCache::refreshNow(NodePtr node) {
     const u64 before = node->changed;
-    auto now = co_await vfs_.client.metadata.getAttr(node->id);
-    if (!now) co_return now.error();
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.getAttr(node->id));
     if (node->pending() || node->changed != before) co_return Ok{}; // ours are newer
-    heardNow(node, *now);
+    heardNow(node, now);
     co_return Ok{};
 }
 
@@ -228,7 +217,6 @@ Task<Result<>> dropPrivileges(Vfs& vfs, NodePtr node, Caller caller) {
     const u32 mode = withoutPrivileges(vfs, *node, caller);
     if (mode == node->attributes.mode) co_return Ok{};
     shard::SetAttr set;
-    set.inode = node->id;
     set.mode = mode & 07777;
     CO_TRY_OK(co_await vfs.attributes.set(node, set));
     vfs.front.attributesChanged(*node);

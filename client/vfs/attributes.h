@@ -37,7 +37,7 @@ public:
     // `dir` has one name more or less since `when`, by one operation of its shard: it knows nothing newer of the times.
     void newIn(InodeId dir, Wall when);
     void heardNow(const NodePtr& node, const Attributes& attributes);
-    // With the node's lock: changes them here, if they go with its commit, else at the servers.
+    // With the node's lock: changes them here, if they go with its commit, else at the servers. It sets `set.inode`.
     Task<Result<>> set(NodePtr node, shard::SetAttr set);
     void noticed(const shard::Notice& notice);
     void missed(ShardId shard);

@@ -124,7 +124,7 @@ Task<Result<>> writeNode(Vfs& vfs, const Call& call, NodePtr node, LockUser user
     node->writes.begin(what.continues);
     vfs.timedCommits.changed(node, what.append);
     locked.unlock();
-    (void)co_await vfs.commits.pour(node);
+    (void)co_await vfs.commits.writeBehind(node);
     if (what.continues) node->writes.end(vfs.clock.now().value);
     if (what.sync) done = co_await syncNode(vfs, call, node);
     co_return done;

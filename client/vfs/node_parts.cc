@@ -4,21 +4,21 @@
 
 namespace skua::vfs {
 
-void Deferred::add(InodeId inode, const shard::SetAttr& set, const Attributes& now) {
-    set_.inode = inode;
+void applyTo(Attributes& attributes, const shard::SetAttr& set) {
+    if (set.mode) attributes.mode = (attributes.mode & S_IFMT) | *set.mode;
+    if (set.uid) attributes.uid = *set.uid;
+    if (set.gid) attributes.gid = *set.gid;
+    if (set.atime) attributes.atime = *set.atime;
+    if (set.mtime) attributes.mtime = *set.mtime;
+}
+
+void Deferred::add(const shard::SetAttr& set) {
+    set_.inode = set.inode;
     if (set.mode) set_.mode = set.mode;
     if (set.uid) set_.uid = set.uid;
     if (set.gid) set_.gid = set.gid;
-    if (set.atime || set.atime_now) set_.atime = now.atime;
-    if (set.mtime || set.mtime_now) set_.mtime = now.mtime;
-}
-
-void Deferred::showIn(Attributes& attributes) const {
-    if (set_.mode) attributes.mode = (attributes.mode & S_IFMT) | *set_.mode;
-    if (set_.uid) attributes.uid = *set_.uid;
-    if (set_.gid) attributes.gid = *set_.gid;
-    if (set_.atime) attributes.atime = *set_.atime;
-    if (set_.mtime) attributes.mtime = *set_.mtime;
+    if (set.atime) set_.atime = set.atime;
+    if (set.mtime) set_.mtime = set.mtime;
 }
 
 Result<> OwnXattrs::set(const std::string& name, const std::string& value) {

@@ -74,13 +74,14 @@ private:
     u64 until_ = 0;
 };
 
+// Sets the mode, the owner and the times that `set` gives.
+void applyTo(Attributes& attributes, const shard::SetAttr& set);
+
 // Deferred: attributes that go to the servers with the next commit of the file.
 class Deferred {
 public:
-    // `set` was applied here, and the file has the attributes `now`.
-    void add(InodeId inode, const shard::SetAttr& set, const Attributes& now);
-    // Lays them over attributes that the servers have told.
-    void showIn(Attributes& attributes) const;
+    // `set` was applied here. Its times are given, not "now".
+    void add(const shard::SetAttr& set);
     void setCtime(Wall ctime) { set_.ctime = ctime; } // of the commit; it alone does not count for any()
     void dropMtime() { set_.mtime.reset(); }
     bool any() const { return set_.mode || set_.uid || set_.gid || set_.atime || set_.mtime; }

@@ -25,14 +25,14 @@ void Node::restartUpload() {
 }
 
 Wall Node::ctime() const {
-    return std::max({attributes.ctime, deferred.request().ctime, content && content->dirty() ? content->changedAt() : Wall{}});
+    return std::max({attributes.ctime, deferred.request().ctime, dirty() ? content->changedAt() : Wall{}});
 }
 
 void Nodes::heard(Node& node, const Attributes& now) {
     if (node.attributes.ctime != Wall{} && node.attributes.size != now.size) front_.sizeChanged(node);
     node.attributes = now;
     if (node.content && node.content->heard(now)) front_.bytesChanged(node);
-    node.deferred.showIn(node.attributes);
+    applyTo(node.attributes, node.deferred.request());
 }
 
 namespace {
@@ -57,7 +57,7 @@ NodePtr Nodes::of(u64 ino) {
     if (!node) {
         node = front_.newNode();
         node->ino = ino;
-        node->id = idOf(ino);
+        node->id = ino == 1 ? root_ : InodeId{ino};
         node->attributes.inode = node->id;
         node->attributes.mode = node->directory() ? S_IFDIR : S_IFREG;
     }

@@ -150,7 +150,6 @@ public:
     Nodes(Clock& clock, Front& front, u64 keeps_ns, InodeId root);
     InodeId root() const { return root_; }
     u64 inoOf(InodeId id) const { return id == root_ ? 1 : id.value; }
-    InodeId idOf(u64 ino) const { return ino == 1 ? root_ : InodeId{ino}; }
 
     // Of a request; made if it is not there (after a lost reply, the front end knows more than the library).
     NodePtr of(u64 ino);
@@ -187,7 +186,6 @@ public:
 
     u64 tick() { return ++tick_; }
     std::vector<NodePtr> all();
-    std::size_t count() const { return nodes_.size(); }
     // About how much memory the nodes and their names take, without contents and extended attributes.
     u64 bytes() const { return nodes_.size() * kNodeBytes + hints_.size() * kHintBytes + kCopiesOfAName * nameBytes_; }
 

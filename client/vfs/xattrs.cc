@@ -84,7 +84,6 @@ Task<Result<>> setModeOf(Vfs& vfs, NodePtr node, u32 permissions, Caller caller)
     if ((mode & S_ISGID) && caller.uid != 0 && caller.gid != now.gid && !vfs.front.inGroup(caller.pid, now.gid))
         mode &= ~u32{S_ISGID};
     shard::SetAttr set;
-    set.inode = node->id;
     set.mode = mode;
     co_return co_await vfs.attributes.set(node, set);
 }

@@ -11,11 +11,11 @@ namespace skua::vfs {
 namespace {
 constexpr u64 kBeginStream = 2u << 20; // smaller files are sent when they are committed
 constexpr u64 kFeed = 1u << 20;
-constexpr u64 kLetGoAt = 4u << 20;
+constexpr u64 kEvictAt = 4u << 20;
 constexpr u64 kUnsentMost = 16u << 20; // of one file; then writing waits
 constexpr int kRenewals = 10;          // of a commit's ids: an hour passed each time, in which the shard heard nothing
 constexpr int kNewHomes = 100;         // of a new file, while other clients remove its directory again and again
-constexpr int kUnheard = 10;           // commits, one after the other, of which nobody heard what became
+constexpr int kUnknownOutcomes = 10;   // commits in a row that got no answer
 constexpr u64 kHoldEvery = 10 * kMinute;
 constexpr u64 kHoldSoon = 20 * kSecond; // when space is short, removed files stay for only a minute (shard/space/reclaim.h)
 
@@ -70,7 +70,7 @@ Task<> Commits::feed([[maybe_unused]] std::shared_ptr<Content> keeps_the_bytes, 
     co_return Ok{};
 }
 
-Task<> Commits::pour(NodePtr node) {
+Task<> Commits::writeBehind(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     if (!content || !content->noBase() || !content->dirty() || node->dropped()) co_return Ok{};
     if (content->stream() && content->stream()->lapsed()) { // what it sent can be read for a day yet, and is sent anew
@@ -89,11 +89,11 @@ Task<> Commits::pour(NodePtr node) {
     // other is needed (memory that was never used costs as much as all the rest). Others may: it is kept.
     const u64 most = vfs_.options.dirty_mib << 20;
     const bool once = (node->uses.direct() > 0 && stream->sequential()) || stream->copies();
-    const u64 enough = stream->copies() ? 1 : kLetGoAt; // where the copies were read from, they will be erased
+    const u64 enough = stream->copies() ? 1 : kEvictAt; // where the copies were read from, they will be erased
     if (once ? stream->durable() >= enough : vfs_.memory.used() > most / 4 * 3) {
         Locked locked = co_await lock(node);
         const u64 bytes = once ? ~0ull : most / 4;
-        (void)co_await content->letGo(bytes);
+        (void)co_await content->evict(bytes);
     }
     while (stream->feeding() && stream->waiting() > kUnsentMost) {
         auto waiting = stream->progress().wait();
@@ -141,7 +141,7 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
             if (done && node->deferred.any()) done = co_await commitAttributes(node);
         }
         // On a hard mount a commit stays unanswered only if this machine was cut off for minutes. A second one does no harm.
-        if (done.code() != Code::OutcomeUnknown || !vfs_.client.services.hard() || attempt == kUnheard) break;
+        if (done.code() != Code::OutcomeUnknown || !vfs_.client.services.hard() || attempt == kUnknownOutcomes) break;
         node->restartUpload();
     }
     node->deferred.setCtime({});
@@ -216,7 +216,7 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
         request.content = std::move(made.content);
         request.xattrs = node->xattrs.all();
         auto reply = co_await vfs_.client.metadata.commitFile(std::move(request));
-        if (reply.code() == Code::OutcomeUnknown) content->unheard(sent);
+        if (reply.code() == Code::OutcomeUnknown) content->unconfirmed(sent);
         if (reply) {
             committed(node, reply->attributes);
             vfs_.nodes.removeName(node);
@@ -289,11 +289,11 @@ void Commits::committed(const NodePtr& node, const Attributes& now) {
 }
 
 // An earlier commit of the whole content, of which nobody heard, was applied.
-Task<Result<bool>> Commits::arrivedUnheard(NodePtr node) {
+Task<Result<bool>> Commits::unconfirmedWasApplied(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
-    if (!content->anyUnheardWhole()) co_return false;
+    if (!content->anyUnconfirmedWhole()) co_return false;
     CO_TRY(const Attributes now, co_await vfs_.client.metadata.getAttr(node->id));
-    if (!content->isUnheardWhole(now)) co_return false;
+    if (!content->isUnconfirmedWhole(now)) co_return false;
     content->resetStream(); // what was sent once more is in nobody's file
     committed(node, now);
     co_return true;
@@ -303,9 +303,9 @@ Task<Result<>> Commits::commitExisting(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     Policy policy = co_await policyFor(node);
     Result<> done = Error(Code::Conflict);
-    CO_TRY(bool there, co_await arrivedUnheard(node));
+    CO_TRY(bool there, co_await unconfirmedWasApplied(node));
     if (there) co_return Ok{};
-    if (content->noBase() && !content->unheard()) {
+    if (content->noBase() && !content->unconfirmed()) {
         const bool unconditionally = content->whole();
         if (!unconditionally && content->size() <= client::inlineMost(policy)) {
             done = co_await commitInline(node, policy);
@@ -313,21 +313,21 @@ Task<Result<>> Commits::commitExisting(NodePtr node) {
             done = co_await commitWhole(node, unconditionally);
         }
         if (done || unconditionally || done.code() != Code::Conflict) co_return done;
-        CO_TRY(there, co_await arrivedUnheard(node));
+        CO_TRY(there, co_await unconfirmedWasApplied(node));
         if (there) co_return Ok{};
         content->resetStream();
     }
     const Attributes before = content->committed() ? *content->committed() : Attributes();
     std::optional<Attributes> all;
     client::Sent sent;
-    if (content->unheard()) { CO_TRY(all, co_await content->learn()); }
+    if (content->unconfirmed()) { CO_TRY(all, co_await content->learn()); }
     if (!all) {
         CO_TRY_OK(co_await content->restore());
         client::Edit edit = content->edit(policy);
         edit.ctime = node->deferred.request().ctime;
         auto edited = co_await client::editFile(vfs_.client, std::move(edit), &sent);
         if ((edited.code() == Code::OutcomeUnknown && sent.generation.value != 0) || (!edited && sent.begun))
-            content->unheard(sent);
+            content->unconfirmed(sent);
         CO_TRY(all, std::move(edited));
     }
     const Attributes now = *all;
@@ -355,7 +355,7 @@ Task<Result<>> Commits::commitInline(NodePtr node, Policy policy) {
     addDeferred(*node, request);
     const client::Sent sent = content->sentAsHere(base.content, Generation{base.generation.value + 1});
     auto now = co_await vfs_.client.metadata.editContent(std::move(request));
-    if (now.code() == Code::OutcomeUnknown) content->unheard(sent);
+    if (now.code() == Code::OutcomeUnknown) content->unconfirmed(sent);
     if (!now) co_return now.error();
     committed(node, *now);
     co_return Ok{};
@@ -379,8 +379,8 @@ Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
         const client::Sent sent = content->sentAsHere(request.content.content, {});
         auto now = co_await vfs_.client.metadata.setContent(std::move(request), dir);
         if (now.code() == Code::OutcomeUnknown) {
-            content->unheard(sent);
-            content->unheardWhole(sent.content);
+            content->unconfirmed(sent);
+            content->unconfirmedWhole(sent.content);
         }
         if (now) {
             committed(node, *now);
@@ -513,7 +513,7 @@ Task<> Commits::renewHolds() {
             const NodePtr node = one.second.lock();
             // Where nobody writes any more, or not soon, what was sent still needs a reservation that lives.
             const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
-            if (stream && (stream->lapsed() || stream->copies())) vfs_.start(pour(node));
+            if (stream && (stream->lapsed() || stream->copies())) vfs_.start(writeBehind(node));
             if (stream && stream->checkDisks()) vfs_.start(feed(node->content, stream));
             if (node && client::isAlias(node->id)) continue; // Its snapshot keeps it.
             if (node) open[node->id.shard()].push_back(node);

@@ -26,7 +26,7 @@ public:
     // Chooses the ctime that the next commit gives the file, and shows it from now on.
     void fixChangeTime(Node& node);
     // After a write: sends what can be sent, and waits if too much is unsent.
-    Task<> pour(NodePtr node);
+    Task<> writeBehind(NodePtr node);
     // Nobody has it open, and what it has is committed or wanted by nobody.
     void forgetContent(const NodePtr& node);
     // A handle of the node is closed; `commit`: what it may have written is committed, else forgotten with it.
@@ -57,7 +57,7 @@ private:
     Task<Result<>> moveToNewHome(NodePtr node);
     static Task<> feed(std::shared_ptr<Content> content, std::shared_ptr<Stream> stream);
     void giveBack(Content& content); // what was stored in vain
-    Task<Result<bool>> arrivedUnheard(NodePtr node);
+    Task<Result<bool>> unconfirmedWasApplied(NodePtr node);
     Task<> holdAll(std::vector<NodePtr> open); // of one shard
     void discard(const NodePtr& node, const Error& why);
 

@@ -117,7 +117,7 @@ Task<Result<std::vector<Buffer>>> Content::read(u64 offset, u64 length, const cl
             if (base_ == base.lock()) base_.reset();
             continue;
         }
-        // Bytes that were sent and let go of are elsewhere after a commit, and where they were they may be erased.
+        // Bytes that were sent and evicted are elsewhere after a commit, and where they were they may be erased.
         if (got || commits_ == before) co_return got;
     }
 }
@@ -157,29 +157,20 @@ Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const
     const u64 kept = noBase() ? 0 : std::min(kept_, base->size());
     if (overlay_.empty() && offset + length <= kept) co_return co_await base->pieces(offset, length, gone);
     // What is ours is taken now; what is not is read meanwhile.
-    struct Piece {
-        u64 from, to;
-        Buffer bytes;
-        std::shared_ptr<Source> source;
-        u64 of_base; // bytes; zeros follow them
-    };
-    std::vector<Piece> pieces;
-    overlay_.each(offset, offset + length, [&](u64 from, u64 to, const Overlay::Extent* e, u64 in_extent) {
-        if (e) pieces.push_back(Piece{from, to, e->held() ? e->lend(in_extent, to - from) : Buffer(), e->source, 0});
-        else pieces.push_back(Piece{from, to, Buffer(), nullptr, std::clamp(kept, from, to) - from});
-    });
-    for (Piece& p : pieces) {
+    std::vector<Overlay::Piece> pieces = overlay_.pieces(offset, offset + length);
+    for (Overlay::Piece& p : pieces) {
         if (!p.bytes.empty()) {
             out.push_back(std::move(p.bytes));
         } else if (p.source) {
             CO_TRY(auto got, co_await p.source->read(p.from, p.to - p.from));
             for (Buffer& b : got) out.push_back(std::move(b));
         } else {
-            if (p.of_base > 0) {
-                CO_TRY(auto got, co_await base->pieces(p.from, p.of_base, gone));
+            const u64 of_base = p.written ? 0 : std::clamp(kept, p.from, p.to) - p.from; // zeros follow these bytes
+            if (of_base > 0) {
+                CO_TRY(auto got, co_await base->pieces(p.from, of_base, gone));
                 for (Buffer& b : got) out.push_back(std::move(b));
             }
-            addZeros(p.to - p.from - p.of_base, out);
+            addZeros(p.to - p.from - of_base, out);
         }
     }
     co_return out;
@@ -288,7 +279,7 @@ void Content::discard() {
     leastSize_ = 0;
     cut_.reset();
     appendFrom_.reset();
-    forgetUnheard();
+    forgetUnconfirmed();
     mtime_.reset();
     base_.reset();
     known_ = false;
@@ -309,14 +300,9 @@ void Content::follow(InodeId inode, bool whole) {
 
 Task<Result<>> Content::restore() {
     while (overlay_.anySent()) {
-        u64 offset = 0, length = 0;
-        std::shared_ptr<Source> source;
-        for (const auto& [at, e] : overlay_.extents())
-            if (e.sent() && !source) {
-                offset = at;
-                length = e.length;
-                source = e.source;
-            }
+        const auto first = std::ranges::find_if(overlay_.extents(), [](const auto& one) { return one.second.sent(); });
+        const u64 offset = first->first, length = first->second.length;
+        const std::shared_ptr<Source> source = first->second.source;
         CO_TRY(Buffer bytes, memory_.allocate(length));
         CO_TRY(auto read, co_await source->read(offset, length));
         u64 done = 0;
@@ -330,9 +316,9 @@ Task<Result<>> Content::restore() {
     co_return Ok{};
 }
 
-Task<> Content::letGo(u64 bytes) {
+Task<> Content::evict(u64 bytes) {
     const std::shared_ptr<Stream> stream = stream_;
-    if (stream) (void)co_await stream->letGo(overlay_, bytes);
+    if (stream) (void)co_await stream->evict(overlay_, bytes);
     co_return Ok{};
 }
 
@@ -342,7 +328,7 @@ client::Edit Content::edit(Policy policy) const {
     edit.policy = std::move(policy);
     edit.mtime = mtime_;
     edit.reserved = reserved_;
-    if (unheard()) edit.over = over_;
+    if (unconfirmed()) edit.over = over_;
     if (known_) edit.known = committed_;
     if (cut_ && !whole_) edit.cut = cut_;
     if (whole_) edit.cut = 0;
@@ -362,12 +348,12 @@ client::Edit Content::edit(Policy policy) const {
     return edit;
 }
 
-void Content::unheard(client::Sent sent) {
+void Content::unconfirmed(client::Sent sent) {
     if (!appendFrom_) return;
-    unheard_.push_back({sent, size_, changes_, mtime_.value_or(Wall{})});
+    unconfirmed_.push_back({sent, size_, changes_, mtime_.value_or(Wall{})});
 }
 
-Content::Fate Content::fateOf(const Unheard& u, const Attributes& now) const {
+Content::Fate Content::fateOf(const Unconfirmed& u, const Attributes& now) const {
     const client::Sent& sent = u.sent;
     if (sent.begun) return Fate::kApplied;
     if (sent.generation.value == 0) return now.content == sent.content ? Fate::kApplied : Fate::kNotYet;
@@ -384,9 +370,9 @@ Task<Result<std::optional<Attributes>>> Content::learn() {
     CO_TRY(auto reply, co_await client_.metadata.open(inode_));
     const Attributes now = reply.attributes;
     const Error cannot_say(Code::OutcomeUnknown, "an earlier commit may have been applied, and the file was changed since");
-    std::optional<Unheard> applied;
+    std::optional<Unconfirmed> applied;
     bool known = true;
-    for (const Unheard& u : unheard_) {
+    for (const Unconfirmed& u : unconfirmed_) {
         const Fate fate = fateOf(u, now);
         if (fate == Fate::kApplied) applied = u;
         known = known && fate != Fate::kNobodyKnows;
@@ -394,7 +380,7 @@ Task<Result<std::optional<Attributes>>> Content::learn() {
     if (!applied) {
         if (!known) co_return cannot_say;
         // Those that may come yet are over this generation, as the next one is: all but one of them come too late.
-        std::erase_if(unheard_, [&](const Unheard& u) { return fateOf(u, now) == Fate::kNever; });
+        std::erase_if(unconfirmed_, [&](const Unconfirmed& u) { return fateOf(u, now) == Fate::kNever; });
         over_.emplace(now.content, now.generation);
         co_return std::optional<Attributes>();
     }
@@ -402,7 +388,7 @@ Task<Result<std::optional<Attributes>>> Content::learn() {
     if (applied->sent.appended_at != *appendFrom_) co_return cannot_say; // ours stands elsewhere than here
     if (size_ > applied->end) appendFrom_ = applied->end;
     else appendFrom_.reset();
-    forgetUnheard();
+    forgetUnconfirmed();
     co_return std::optional<Attributes>();
 }
 

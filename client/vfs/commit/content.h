@@ -78,31 +78,33 @@ public:
 
     // --- committing: with the node's lock --------------------------------------------------------------------
     void follow(InodeId inode, bool whole); // a fresh one turned out to be laid over this inode
-    // Bytes that were let go of are here again: before edit(), or where they go into one message.
+    // Reads evicted bytes back: before edit(), or where they go into one message.
     Task<Result<>> restore();
     client::Edit edit(Policy policy) const;
     // Nobody heard what became of this commit. What it appended must not go behind the end a second time (the rest may be done
     // again), so whoever commits next asks first, by learn(): the file as it is, if all of ours is in it. None: edit() has what
     // is left to do. OutcomeUnknown: others have changed it since, and nobody can say.
-    void unheard(client::Sent sent);
+    void unconfirmed(client::Sent sent);
     bool appends() const { return appendFrom_.has_value(); } // bytes that get their place only with the commit
-    bool unheard() const { return !unheard_.empty() && appendFrom_.has_value(); }
+    bool unconfirmed() const { return !unconfirmed_.empty() && appendFrom_.has_value(); }
     // Of a commit with all bytes where they are here.
     client::Sent sentAsHere(ContentId content, Generation generation) const {
         return {content, generation, size_, appendFrom_.value_or(size_)};
     }
     Task<Result<std::optional<Attributes>>> learn();
     // The same of a whole content: it is there if the file has that content by now, and nothing was changed here since.
-    void unheardWhole(ContentId sent) { unheardWhole_ = {sent, changes_}; }
-    bool anyUnheardWhole() const { return !unheardWhole_.first.none() && unheardWhole_.second == changes_; }
-    bool isUnheardWhole(const Attributes& now) const { return anyUnheardWhole() && now.content == unheardWhole_.first; }
+    void unconfirmedWhole(ContentId sent) { unconfirmedWhole_ = {sent, changes_}; }
+    bool anyUnconfirmedWhole() const { return !unconfirmedWhole_.first.none() && unconfirmedWhole_.second == changes_; }
+    bool isUnconfirmedWhole(const Attributes& now) const {
+        return anyUnconfirmedWhole() && now.content == unconfirmedWhole_.first;
+    }
     // All of it. `patches`: if the commit consisted of these, so that the base need not be asked for again.
     void committed(const Attributes& attributes, const std::vector<Patch>& patches = {});
     // Where its spans go; made when there is a policy and an id.
     std::shared_ptr<Stream>& stream() { return stream_; }
     const Overlay& overlay() const { return overlay_; }
-    // Lets go of bytes that are sent, about so many.
-    Task<> letGo(u64 bytes);
+    // Frees the memory of about so many bytes that are sent.
+    Task<> evict(u64 bytes);
     void resetStream() {
         if (!stream_) return;
         stream_->stop();
@@ -139,20 +141,20 @@ private:
     u64 commits_ = 0;
     u64 rewrites_ = 0;
     std::optional<u64> cut_, appendFrom_;
-    struct Unheard {
+    struct Unconfirmed {
         client::Sent sent;
         u64 end = 0, changes = 0; // ours then
         Wall mtime;
     };
     enum class Fate : u8 { kApplied, kNotYet, kNever, kNobodyKnows };
-    Fate fateOf(const Unheard& u, const Attributes& now) const;
-    void forgetUnheard() {
-        unheard_.clear();
-        unheardWhole_ = {};
+    Fate fateOf(const Unconfirmed& u, const Attributes& now) const;
+    void forgetUnconfirmed() {
+        unconfirmed_.clear();
+        unconfirmedWhole_ = {};
         over_.reset();
     }
-    std::vector<Unheard> unheard_;
-    std::pair<ContentId, u64> unheardWhole_;
+    std::vector<Unconfirmed> unconfirmed_;
+    std::pair<ContentId, u64> unconfirmedWhole_;
     std::optional<std::pair<ContentId, Generation>> over_; // when last asked: none of them was applied over this
     u64 changes_ = 0;
     std::optional<Wall> mtime_;

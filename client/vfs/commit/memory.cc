@@ -26,6 +26,18 @@ std::string spillFolder() {
     }
     return "/tmp";
 }
+// The same bytes, which count towards `total` until their last holder releases them.
+Buffer counted(Buffer buffer, std::shared_ptr<u64> total) {
+    struct Share {
+        std::shared_ptr<u64> total;
+        Buffer buffer;
+        ~Share() { *total -= buffer.size(); }
+    };
+    const std::span<u8> bytes = buffer.span();
+    *total += bytes.size();
+    return Buffer(std::shared_ptr<Share>(new Share{std::move(total), std::move(buffer)}), bytes.data(), bytes.size());
+}
+
 } // namespace
 
 struct Memory::Window {
@@ -41,17 +53,8 @@ struct Memory::Window {
 Memory::Memory(u64 limit) : limit_(limit), pool_(kPooled, kPooledKept) {}
 
 Result<Buffer> Memory::allocate(std::size_t size) {
-    if (account_->used + size > limit_) return spill(size);
-    struct Share {
-        std::shared_ptr<Account> account;
-        Buffer buffer;
-        u64 bytes;
-        ~Share() { account->used -= bytes; }
-    };
-    Buffer buffer = size == kPooled ? pool_.take() : Buffer::allocate(size);
-    account_->used += size;
-    u8* data = buffer.data();
-    return Buffer(std::shared_ptr<Share>(new Share{account_, std::move(buffer), size}), data, size);
+    if (*used_ + size > limit_) return spill(size);
+    return counted(size == kPooled ? pool_.take() : Buffer::allocate(size), used_);
 }
 
 Result<Buffer> Memory::spill(std::size_t size) {
@@ -81,16 +84,9 @@ Result<Buffer> Memory::spill(std::size_t size) {
         window->at = static_cast<u8*>(at);
         window_ = std::move(window);
     }
-    struct Share {
-        std::shared_ptr<Account> account;
-        std::shared_ptr<Window> window;
-        u64 bytes;
-        ~Share() { account->spilled -= bytes; }
-    };
     u8* data = window_->at + window_->given;
     window_->given += rounded;
-    account_->spilled += size;
-    return Buffer(std::shared_ptr<Share>(new Share{account_, window_, size}), data, size);
+    return counted(Buffer(window_, data, size), spilled_);
 }
 
 } // namespace skua::vfs

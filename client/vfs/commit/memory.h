@@ -19,18 +19,16 @@ public:
     explicit Memory(u64 limit);
     // Not zeroed. NoSpace: no memory left, and none on disk; the detail says where.
     Result<Buffer> allocate(std::size_t size);
-    u64 used() const { return account_->used; } // bytes in memory
-    u64 spilled() const { return account_->spilled; }
+    u64 used() const { return *used_; } // bytes in memory
+    u64 spilled() const { return *spilled_; }
 
 private:
-    struct Account {
-        u64 used = 0, spilled = 0;
-    };
     struct Window; // 64 MiB of a temporary file
     Result<Buffer> spill(std::size_t size);
 
     const u64 limit_;
-    std::shared_ptr<Account> account_ = std::make_shared<Account>();
+    const std::shared_ptr<u64> used_ = std::make_shared<u64>(); // Buffers may outlive this object.
+    const std::shared_ptr<u64> spilled_ = std::make_shared<u64>();
     BufferPool pool_;
     std::shared_ptr<Window> window_; // where the next bytes go
 };

@@ -115,6 +115,15 @@ std::string Overlay::flat(u64 size) const {
     return bytes;
 }
 
+std::vector<Overlay::Piece> Overlay::pieces(u64 from, u64 to) const {
+    std::vector<Piece> all;
+    each(from, to, [&](u64 begin, u64 end, const Extent* e, u64 in_extent) {
+        all.push_back(
+            {begin, end, e != nullptr, e && e->held() ? e->lend(in_extent, end - begin) : Buffer(), e ? e->source : nullptr});
+    });
+    return all;
+}
+
 void Overlay::clear() {
     extents_.clear();
     bytes_ = 0;

@@ -3,7 +3,7 @@
 //   offset  0        4096            1 MiB         3 MiB
 //           | bytes  | (not ours)    | zero        | sent     |        extents: disjoint, in order
 //
-// Later writes win. Bytes that block services have already may be let go of: such an extent is `sent`, and its
+// Later writes win. Bytes that block services have already may be evicted: such an extent is `sent`, and its
 // Source reads them back. Pure, but for where memory comes from.
 #pragma once
 
@@ -69,6 +69,14 @@ public:
     // How far data reaches without a gap from `offset` on; `offset` itself if there is none.
     u64 contiguous(u64 offset, u64 most) const;
 
+    struct Piece {
+        u64 from = 0, to = 0;
+        bool written = false;           // False: the overlay has nothing there.
+        Buffer bytes;                   // lent; empty unless they are held
+        std::shared_ptr<Source> source; // if they were sent
+    };
+    // All of [from, to), in order. Later changes of the overlay do not change the pieces.
+    std::vector<Piece> pieces(u64 from, u64 to) const;
     // Calls with(from, to, extent or null) for all of [from, to), in order.
     template <class F>
     void each(u64 from, u64 to, F with) const {

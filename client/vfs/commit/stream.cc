@@ -79,17 +79,9 @@ bool Stream::anySent(u64 from, u64 to) const {
 }
 
 Task<Result<std::vector<Buffer>>> Stream::read(u64 from, u64 to) {
-    struct Piece {
-        u64 from, to;
-        Buffer bytes;
-        std::shared_ptr<Source> source;
-    };
-    std::vector<Piece> pieces;
-    overlay_.each(from, to, [&](u64 begin, u64 end, const Overlay::Extent* e, u64 in_extent) {
-        pieces.push_back(Piece{begin, end, e && e->held() ? e->lend(in_extent, end - begin) : Buffer(), e ? e->source : nullptr});
-    });
+    std::vector<Overlay::Piece> pieces = overlay_.pieces(from, to);
     std::vector<Buffer> out;
-    for (Piece& p : pieces) {
+    for (Overlay::Piece& p : pieces) {
         if (p.source) {
             CO_TRY(auto read, co_await p.source->read(p.from, p.to - p.from));
             for (Buffer& b : read) out.push_back(std::move(b));
@@ -116,7 +108,7 @@ Task<> Stream::fill(u64 index, u64 bytes) {
     co_return Ok{};
 }
 
-Task<> Stream::letGo(Overlay& overlay, u64 bytes) {
+Task<> Stream::evict(Overlay& overlay, u64 bytes) {
     if (keyRefused_) co_return Ok{};
     if (!sentSource_) {
         const Generation none;
@@ -177,7 +169,7 @@ Task<> Stream::feed() {
         progress_.pulse();
         co_await sleepFor(client_.clock, 0);
     }
-    if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that their old place can be let go of
+    if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that evict() can forget their old place
     feeding_ = false;
     progress_.pulse();
     co_return Ok{};

@@ -6,7 +6,7 @@
 // Bytes that follow each other from the beginning are sent as they come (feed()); they stay in the overlay.
 // Who changes bytes that were sent says touched(): that span is void, and finish() writes it anew under new
 // block ids. finish() writes what is missing too, holes as holes, and stages what is too long for one commit.
-// Bytes of spans that are with the services may be let go of (letGo()); they are read back if need be.
+// Bytes of spans that are with the services may be evicted from memory (evict()); they are read back if need be.
 // A content that was staged, or whose commit failed, is not used again: begin anew with another id. So it is when the
 // reservation has ended (lapsed()); what an earlier stream sent is then read back and sent anew, a day later at the latest.
 #pragma once
@@ -50,13 +50,13 @@ public:
     // Some of what was sent is not in it: it was changed since, or failed at first.
     bool anyInVain() const;
 
-    // Lets go of about so many bytes that are sent, the oldest first. May need to ask for the read key once.
-    Task<> letGo(Overlay& overlay, u64 bytes);
+    // Evicts about so many bytes that are sent, the oldest first. May need to ask for the read key once.
+    Task<> evict(Overlay& overlay, u64 bytes);
     // How many those would be.
     u64 durable() const;
     // What it sends can never be committed: the shard heard nothing of us for an hour.
     bool lapsed() const { return id_.from->gone; }
-    // Some of what it sends is read back from where an earlier stream sent it. letGo() forgets that place.
+    // Some of what it sends is read back from where an earlier stream sent it. evict() forgets that place.
     bool copies() const { return copies_; }
     // Nothing was changed that was sent: the program writes from the beginning to the end.
     bool sequential() const { return sequential_; }

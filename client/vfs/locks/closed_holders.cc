@@ -13,10 +13,10 @@ constexpr u64 kFirstAskAgain = kMillisecond / 2, kLongestAskAgain = 32 * kMillis
 
 } // namespace
 
-Task<> ClosedHolders::awaitRelease(NodePtr node, FileLock wanted, const std::function<bool()>& gone) {
+Task<> ClosedHolders::awaitRelease(const Call& call, NodePtr node, FileLock wanted) {
     wanted.client = vfs_.client.options.client;
     const u64 until = vfs_.clock.now().value + kAwaitHoldersFor;
-    const auto patient = [&] { return !gone() && vfs_.clock.now().value < until; };
+    const auto patient = [&] { return !call.gone() && !call.interrupted() && vfs_.clock.now().value < until; };
     while (node->locks && lockHolderHere(vfs_, *node, wanted) && patient()) {
         const bool closing = co_await vfs_.front.stillClosing(node->locks);
         if (!closing) break;

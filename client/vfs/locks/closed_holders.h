@@ -8,7 +8,7 @@
 #pragma once
 
 #include <set>
-#include "client/vfs/nodes.h"
+#include "client/vfs/front.h"
 
 namespace skua::vfs {
 
@@ -19,8 +19,8 @@ public:
     explicit ClosedHolders(Vfs& vfs) : vfs_(vfs) {}
 
     // Waits until the locks that forbid `wanted` are released or known to be in use, but for at most 30 s.
-    // `gone`: the caller has got a signal; outlives the call.
-    Task<> awaitRelease(NodePtr node, FileLock wanted, const std::function<bool()>& gone);
+    // It ends early if the caller gets a signal.
+    Task<> awaitRelease(const Call& call, NodePtr node, FileLock wanted);
     // Another mount wants a lock on this file.
     void asked(InodeId inode, u64 question);
 

@@ -86,14 +86,8 @@ Task<Result<>> waitFor(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, Lock
     }
 }
 
-Task<> awaitCloses(Vfs& vfs, const Call& call, NodePtr node, FileLock wanted) {
-    const std::function<bool()> gone = [&call] { return call.gone() || call.interrupted(); };
-    co_await vfs.closedHolders.awaitRelease(node, wanted, gone);
-    co_return Ok{};
-}
-
 Task<Result<>> attemptAfterCloses(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, LockCaller caller) {
-    co_await awaitCloses(vfs, call, node, wanted);
+    co_await vfs.closedHolders.awaitRelease(call, node, wanted);
     if (call.gone() || call.interrupted()) co_return Error(Code::Conflict);
     auto set = co_await attemptUnlessInterrupted(vfs, call, node, wanted, caller);
     co_return set.code() == Code::Busy ? Error(Code::Conflict) : set; // a call that does not block has no EINTR
@@ -113,7 +107,7 @@ Task<Result<>> acquireLock(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, 
 Task<Result<std::optional<FileLock>>> findLock(Vfs& vfs, const Call& call, NodePtr node, FileLock wanted) {
     const auto holder = co_await lockHolder(vfs, node, wanted);
     if (!holder || !*holder) co_return holder;
-    co_await awaitCloses(vfs, call, node, wanted);
+    co_await vfs.closedHolders.awaitRelease(call, node, wanted);
     co_return co_await lockHolder(vfs, node, wanted);
 }
 

@@ -49,7 +49,7 @@ public:
         for (u64 at = 0; at < data.size(); at += kMib) {
             const std::span<const u8> some(reinterpret_cast<const u8*>(data.data() + at), kMib);
             EXPECT_TRUE(node->content->write(at, some, false, mount.now()));
-            (void)run(mount.commits.pour(node));
+            (void)run(mount.commits.writeBehind(node));
             pass(10 * kMillisecond);
         }
         EXPECT_EQ(node->content->overlay().anySent(), direct);

@@ -28,7 +28,7 @@ public:
     void write(const vfs::NodePtr& node, const std::string& bytes) {
         const std::span<const u8> all(reinterpret_cast<const u8*>(bytes.data()), bytes.size());
         EXPECT_TRUE(node->content->write(node->content->size(), all, false, mount.now()));
-        (void)run(mount.commits.pour(node));
+        (void)run(mount.commits.writeBehind(node));
     }
     // As close() does.
     Result<> close(const vfs::NodePtr& node) {
