@@ -3,33 +3,13 @@
 #include <fmt/format.h>
 #include <filesystem>
 #include <fstream>
-#include <sstream>
 #include "client/mounts/mount_table.h"
 
 namespace skua::cli {
 
 namespace {
 
-using client::tableWord;
-
-struct MountLine {
-    std::string device, root, point, source; // `root`: the directory of the file system that is seen at `point`
-    bool ours = false;
-};
-
-std::vector<MountLine> mountTable() {
-    std::vector<MountLine> all;
-    std::ifstream table("/proc/self/mountinfo");
-    for (std::string line; std::getline(table, line);) {
-        std::istringstream words(line);
-        std::string word, device, root, point, type, source;
-        words >> word >> word >> device >> root >> point;
-        while (words >> word && word != "-") continue;
-        words >> type >> source;
-        all.push_back({device, tableWord(root), tableWord(point), tableWord(source), type == client::kMountType});
-    }
-    return all;
-}
+using client::MountLine;
 
 bool isWithin(const std::string& path, const std::string& dir) {
     return dir == "/" || path == dir || path.starts_with(dir + "/");
@@ -87,11 +67,11 @@ std::string keyFileIn(const Config& config) {
 Result<ClusterPath> clusterPath(const std::string& text) {
     if (!isRemote(text) && !text.empty()) {
         const std::string local = realLocalPath(text);
-        const std::vector<MountLine> table = mountTable();
+        const std::vector<MountLine> table = client::mountTable();
         const MountLine* mount = nullptr;
         for (const MountLine& line : table)
             if (isWithin(local, line.point) && (!mount || line.point.size() >= mount->point.size())) mount = &line;
-        if (mount && mount->ours) {
+        if (mount && mount->type == client::kMountType) {
             const std::string below = local.substr(std::min(local.size(), mount->point.size() + (mount->point != "/")));
             return ClusterPath{client::joinPath(mount->root, below), configOfMount(table, *mount), mount->point};
         }
@@ -125,8 +105,8 @@ Result<> useClusterOf(const ClusterPath& path, Settings& settings) {
 
 std::string mountPointAdvice(const std::string& missing) {
     if (!missing.starts_with('/') || missing == "/") return "";
-    for (const MountLine& line : mountTable())
-        if (line.ours && isWithin(line.point, missing))
+    for (const MountLine& line : client::mountTable())
+        if (line.type == client::kMountType && isWithin(line.point, missing))
             return fmt::format("; for a file on the mount {}, write its path without the mount point", line.point);
     return "";
 }

@@ -7,7 +7,6 @@
 #include <chrono>
 #include <fstream>
 #include "client/mounts/mount_table.h"
-#include "client/mounts/remount.h"
 
 namespace skua::client {
 
@@ -50,11 +49,10 @@ std::optional<DriverLink> DriverLink::find(const std::string& part, Accepts acce
 }
 
 std::optional<DriverLink> DriverLink::toMount(const std::string& point) {
-    const auto mounted = mountedAt(point);
-    if (!mounted) return std::nullopt;
-    const uid_t owner = mountLineOf(point).owner;
-    if (geteuid() != 0 && geteuid() != owner) return std::nullopt; // the driver would not answer
-    return find(mounted->device, [owner](const ucred& peer) { return peer.uid == owner; });
+    const MountLine mount = mountLineOf(point);
+    if (mount.type.empty()) return std::nullopt;
+    if (geteuid() != 0 && geteuid() != mount.owner) return std::nullopt; // the driver would not answer
+    return find(mount.device, [&](const ucred& peer) { return peer.uid == mount.owner; });
 }
 
 std::optional<DriverLink> DriverLink::toProcess(int pid) {

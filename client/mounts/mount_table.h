@@ -14,23 +14,22 @@ namespace skua::client {
 
 inline constexpr const char* kMountType = "fuse.skua";
 
-// Undoes the escapes of the mount tables, which write a space as "\040".
-std::string tableWord(std::string text);
-
 struct MountLine {
-    std::string source, type; // the type is empty if nothing is mounted
-    uid_t owner = 0;          // the user who has mounted a FUSE file system
+    std::string device;      // "0:52"
+    std::string root, point; // `root` is the directory of the file system that is seen at `point`
+    std::string options;     // of this mount
+    std::string type, source;
+    std::string shared_options; // of the file system, wherever it is mounted
+    uid_t owner = 0;            // the user who has mounted a FUSE file system
 };
-// The topmost mount on `point`.
+// A mount comes after those that it covers.
+std::vector<MountLine> mountTable();
+// The topmost mount on `point`. Its type is empty if nothing is mounted.
 MountLine mountLineOf(const std::string& point);
 
 // Only root can write the table. Nothing is written if the helper is not installed, or if the line exists. Call it before
 // mounting: mount(8) may look at the directory.
 void noteInUtab(const std::string& source, const std::string& point, const std::string& options);
 void removeFromUtab(const std::string& point);
-
-// Runs a program without input and output, and returns its exit code.
-// `complaint` gets the first line of its stderr.
-int runQuietly(const std::vector<std::string>& command, std::string* complaint = nullptr);
 
 } // namespace skua::client

@@ -3,8 +3,7 @@
 #include <sys/mount.h>
 #include <cerrno>
 #include <cstring>
-#include <fstream>
-#include <sstream>
+#include "client/mounts/mount_table.h"
 #include "core/base/text_file.h"
 #include "core/base/values.h"
 
@@ -41,20 +40,6 @@ constexpr KernelOption kKernelOptions[] = {
 int setMountFlags(const std::string& point, unsigned long flags) {
     if (!(flags & kAccessTimes)) flags |= MS_RELATIME; // otherwise the kernel would keep noatime
     return ::mount("skua", point.c_str(), "fuse.skua", MS_REMOUNT | flags, nullptr) == 0 ? 0 : errno;
-}
-
-// mountinfo writes a space, a tab, a line end and a backslash as \040 and so on.
-std::string unescape(const std::string& text) {
-    std::string plain;
-    for (std::size_t i = 0; i < text.size(); i++) {
-        if (text[i] == '\\' && i + 3 < text.size()) {
-            plain += static_cast<char>(std::stoi(text.substr(i + 1, 3), nullptr, 8));
-            i += 3;
-        } else {
-            plain += text[i];
-        }
-    }
-    return plain;
 }
 
 } // namespace
@@ -100,18 +85,11 @@ Result<unsigned long> kernelFlags(unsigned long flags, const std::vector<std::st
 }
 
 std::optional<KernelMount> mountedAt(const std::string& point) {
-    std::ifstream mounts("/proc/self/mountinfo");
-    std::optional<KernelMount> found;
-    for (std::string line; std::getline(mounts, line);) {
-        std::istringstream words(line);
-        std::string id, parent, device, root, at, options, word, type, source, of_all;
-        if (!(words >> id >> parent >> device >> root >> at >> options) || unescape(at) != point) continue;
-        while (words >> word && word != "-") {}
-        words >> type >> source >> of_all; // "rw,user_id=0,...": of the file system, wherever it is mounted
-        const auto own = kernelFlags(0, {options}), shared = kernelFlags(0, {of_all});
-        found = KernelMount{device, (own ? *own : 0) | (shared ? *shared : 0)};
-        if (!(found->flags & kAccessTimes)) found->flags |= MS_STRICTATIME; // the kernel has no word for it
-    }
+    const MountLine line = mountLineOf(point);
+    if (line.type.empty()) return std::nullopt;
+    const auto own = kernelFlags(0, {line.options}), shared = kernelFlags(0, {line.shared_options});
+    KernelMount found{line.device, (own ? *own : 0) | (shared ? *shared : 0)};
+    if (!(found.flags & kAccessTimes)) found.flags |= MS_STRICTATIME; // the kernel has no word for it
     return found;
 }
 

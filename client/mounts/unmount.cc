@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include <cerrno>
 #include <cstring>
+#include "client/host/programs.h"
 #include "client/mounts/driver_link.h"
 #include "client/mounts/mount_table.h"
 
@@ -15,7 +16,6 @@ namespace {
 constexpr u64 kBeforeUnmountMs = 55'000; // systemd gives umount 90 s
 constexpr u64 kAfterUnmountMs = 70'000;  // the driver gives up earlier
 constexpr u64 kAfterLazyUnmountMs = 10'000;
-constexpr int kNoProgram = 127; // the exit code, as in a shell
 
 std::string stillCommitting(const DriverLink& driver, const DriverAnswer& answer) {
     if (answer.uncommitted.empty()) return fmt::format("its driver (pid {}) has not confirmed its commits", driver.pid());
@@ -26,11 +26,11 @@ std::string stillCommitting(const DriverLink& driver, const DriverAnswer& answer
 
 Result<> detachMount(const std::string& point, UnmountOptions how) {
     if (geteuid() != 0) {
-        std::string why;
-        const int status = runQuietly({"fusermount3", how.lazy ? "-uz" : "-u", "--", point}, &why);
-        if (status == 0) return Ok{};
-        if (why.empty())
-            why = status == kNoProgram ? "fusermount3 is missing; install the package fuse3" : "fusermount3 has failed";
+        const auto ran =
+            host::runProgram({"fusermount3", how.lazy ? "-uz" : "-u", "--", point}, {.to_file = {0, 1}, .captured = 2});
+        if (ran && ran->code == 0) return Ok{};
+        std::string why = ran ? ran->captured.substr(0, ran->captured.find('\n')) : "";
+        if (why.empty()) why = ran ? "fusermount3 has failed" : "fusermount3 is missing; install the package fuse3";
         if (mountLineOf(point).owner != geteuid())
             return Error(Code::Denied, point + " was mounted by another user; only that user and root can unmount it");
         if (why.ends_with(" busy")) return Error(Code::Busy, point + " is in use");
