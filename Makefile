@@ -110,18 +110,20 @@ LIB_bulk   := $(addprefix client/admin/,backup/backup_file.cc check/fsck_join.cc
     $(addprefix client/cli/,bench/bench_io_run.cc bench/bench_meta.cc command.cc files/find.cc files/ls.cc) \
     $(addprefix client/tree/snapshots/,changes.cc copy_progress.cc file_copies.cc images.cc mirror.cc restore.cc scratch_rows.cc tree_sync.cc)
 LIB_cli    := $(filter-out $(LIB_bulk),$(call sources,client/cli))
-LIB_mounts := $(call sources,client/mounts)
-LIB_keys   := $(addprefix client/admin/,calls.cc keys.cc lookup.cc)
+LIB_local  := $(call sources,client/local)
+LIB_setup  := $(call sources,client/setup)
+LIB_mounts := $(call sources,client/host client/mounts)
+LIB_keys   := $(addprefix client/admin/,calls.cc keys.cc lookup.cc sentences.cc)
 LIB_admin  := $(filter-out $(LIB_bulk) $(LIB_keys),$(call sources,client/admin))
 LIB_api    := $(call sources,client/api)
-LIB_client := $(filter-out $(foreach l,bulk cli mounts keys admin api,$(LIB_$(l))),$(call sources,client))
+LIB_client := $(filter-out $(foreach l,bulk cli local setup mounts keys admin api,$(LIB_$(l))),$(call sources,client))
 LIB_s3protocol := $(call sources,s3/protocol)
 LIB_s3     := $(filter-out $(LIB_s3protocol),$(call sources,s3))
 LIB_sim    := $(call sources,tests/sim) tests/sim/main.cc
 LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
-PRODUCT := core store map raft registry shard cdc blocks client bulk admin keys mounts cli fuse s3protocol s3
+PRODUCT := core store map raft registry shard cdc blocks client bulk admin keys mounts setup local cli fuse s3protocol s3
 LIBRARIES := $(PRODUCT) api sim scale
-UNOPTIMISED := admin keys mounts cli
+UNOPTIMISED := admin keys mounts setup local cli
 
 $(foreach l,core store s3protocol,$(eval HEADER_$(l) := tools/precompiled/core.h))
 $(foreach l,map raft registry cdc blocks,$(eval HEADER_$(l) := tools/precompiled/server.h))
@@ -131,7 +133,7 @@ $(foreach l,sim scale,$(eval HEADER_$(l) := tests/precompiled/simulator.h))
 HEADER_shard := tools/precompiled/shard.h
 
 PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse skua-s3
-USES_skua          := cli admin keys mounts bulk client map store core
+USES_skua          := cli local setup admin keys mounts bulk client map store core
 USES_skua-registry := registry raft map store core
 USES_skua-cdc      := cdc raft map store core
 USES_skua-shard    := shard raft map store core

@@ -16,7 +16,9 @@ ROLES = {"registry", "shard", "cdc", "blocks"}
 MAY = dict(CORE, raft=ALL_CORE, registry=ALL_CORE | {"raft"}, shard=ALL_CORE | {"raft"}, cdc=ALL_CORE | {"raft"}, blocks=set(ALL_CORE),
            client=set(ALL_CORE), **{"client/cli": ALL_CORE | {"client"}, "fuse": ALL_CORE | {"client"}, "s3": ALL_CORE | {"client"}})
 WITHOUT_DESTRUCTOR = {"InodeId", "Protocols", "RenameFlags"}
-CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "mounts", "admin", "api", "cli")      # each uses only those before it
+# Each uses only those before it. A subfolder follows its folder.
+CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "host", "mounts", "admin", "admin/check", "admin/recovery", "admin/backup",
+                 "admin/status", "setup", "local", "api", "cli")
 MAX_LINES, MAX_MESSAGES = 700, 1000       # a messages.h is a list of declarations, read by looking up
 
 
@@ -47,7 +49,7 @@ def check_includes(path, text, complain):
 
 
 def check_client_layers(path, text, complain):
-    layer = lambda p: next((i for i, name in enumerate(CLIENT_LAYERS) if p.startswith(f"client/{name}/")), None)
+    layer = lambda p: max((i for i, name in enumerate(CLIENT_LAYERS) if p.startswith(f"client/{name}/")), default=None)
     for m in re.finditer(r'^#include "([^"]+)"', text, re.M):
         if layer(path) is not None and (layer(m[1]) or 0) > layer(path):
             complain(m.start(), f"{os.path.dirname(path)} may not include {m[1]}")

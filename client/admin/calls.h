@@ -5,8 +5,8 @@
 #include <functional>
 #include "blocks/messages.h"
 #include "client/admin/lookup.h"
+#include "client/admin/sentences.h"
 #include "client/process.h"
-#include "client/wording.h"
 
 namespace skua::admin {
 
@@ -32,6 +32,16 @@ inline Task<Result<raft::HostStatus::Reply>> hostStatusOf(net::Transport& transp
                                                           u64 limit_ns = 2 * kSecond) {
     return askServer(transport, std::move(to), raft::HostStatus{}, limit_ns);
 }
+
+// Starts a client for a command, with budgets that fit this machine. `warn` hears when it waits for the cluster or for space. The
+// detail of an error is a whole message. `limits` are those of metadata requests; `administrator` is as in ProcessOptions.
+Result<std::unique_ptr<client::Process>> connect(const std::string& config, const Tell& warn, net::CallerLimits limits = {},
+                                                 const std::string& administrator = {});
+// The same with the cluster's key. It needs no client's key, which may be revoked or lost.
+Result<std::unique_ptr<client::Process>> connectAsAdministrator(const std::string& config, const Tell& warn);
+inline constexpr const char* kAdministrator = "skua admin"; // its name in the servers' logs
+// Loads the key that the configuration names. The detail of an error is a whole message.
+Result<net::Keys> clusterKeyOf(const Config& config);
 
 // A pool of connections for blocking code, usually with the cluster's key. The destructor closes the connections by running the
 // ring, so a coroutine must not own this object. The ring outlives it.
@@ -87,8 +97,17 @@ private:
     TaskGroup running_;
 };
 
-// Runs a task for every shard, several at once, and waits for all of them.
-Task<> forEachShard(Client& client, const std::function<Task<>(ShardId)>& work);
+// Runs a task for every shard, several at once, and waits for all of them. Returns the first error; shards that have not begun by
+// then are left out.
+using ShardWork = std::function<Task<Result<>>(ShardId)>;
+Task<Result<>> forEachShard(Client& client, const ShardWork& work);
+// Sends a request without fields to a group.
+template <class R>
+Task<Result<typename R::Reply>> askGroup(Client& client, GroupId group) {
+    return client.metadata.caller().query(group, R{});
+}
+// Whether the disk is up, by what the registry has said last.
+bool responds(client::Cluster& cluster, BlockServiceId disk);
 // Limits every later request of the client to a group, including its repeats. Returns the limits that it had before.
 net::CallerLimits limitRequests(Client& client, u64 total_ns);
 

@@ -1,7 +1,7 @@
 #include "client/admin/disks.h"
 
 #include <fmt/format.h>
-#include "client/admin/status/repairs.h"
+#include "client/admin/repairs.h"
 #include "core/data/geometry.h"
 
 namespace skua::admin {
@@ -70,8 +70,7 @@ Task<Result<NamedDisk>> declareDisk(Client& client, std::string text, DiskState 
     CO_TRY(const registry::DiskRow disk, diskNamed(client.cluster.map(), text));
     std::string name = "disk " + std::to_string(disk.id.value);
     if (const auto* server = serverWithId(client.cluster.map(), disk.server)) name += " of " + server->name;
-    const client::Service* service = client.cluster.service(disk.id);
-    if (state == DiskState::kDead && !force && service && service->up)
+    if (state == DiskState::kDead && !force && responds(client.cluster, disk.id))
         co_return Error(Code::NotPermitted,
                         name +
                             " responds. If it is declared dead, its blocks count as lost; to keep only new blocks away, use "

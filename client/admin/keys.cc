@@ -38,9 +38,8 @@ Task<> askServerAboutKeys(Client& client, net::Transport& servers, registry::Ser
 
 Task<Result<>> waitForKeyLevel(Client& client) {
     constexpr int kLooks = 100;
-    const registry::GetLevels ask;
     for (int look = 1;; look++) {
-        const auto levels = co_await client.metadata.caller().query(kRegistryGroup, ask);
+        const auto levels = co_await askGroup<registry::GetLevels>(client, kRegistryGroup);
         if (!levels && levels.code() != Code::Invalid) co_return levels.error();
         if (levels && levels->ready >= levelFor(Feature::kVolumes)) co_return Ok{};
         const bool soon = co_await client.metadata.features().comesSoon(Feature::kVolumes);
@@ -50,9 +49,7 @@ Task<Result<>> waitForKeyLevel(Client& client) {
     }
 }
 
-Task<Result<net::KeyList>> listKeys(Client& client) {
-    return client.metadata.caller().query(kRegistryGroup, registry::GetKeys{});
-}
+Task<Result<net::KeyList>> listKeys(Client& client) { return askGroup<registry::GetKeys>(client, kRegistryGroup); }
 
 Result<net::KeyRow> keyNamed(const net::KeyList& list, const std::string& name) {
     const auto key = std::ranges::find(list.keys, name, &net::KeyRow::name);
@@ -94,13 +91,6 @@ Task<std::vector<ServerKeys>> askAboutKeys(Client& client, net::Transport& serve
     }
     co_await asking.all();
     co_return all;
-}
-
-std::string unconfirmed(const std::vector<ServerKeys>& servers) {
-    std::string names;
-    for (const ServerKeys& server : servers)
-        if (!server.told) names += (names.empty() ? "" : ", ") + server.name;
-    return names;
 }
 
 std::set<net::KeyUser> usersOf(const std::vector<ServerKeys>& servers) {

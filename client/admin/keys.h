@@ -29,8 +29,6 @@ struct ServerKeys {
 };
 // Asks all servers. Those that run get a few seconds to fetch the wanted list.
 Task<std::vector<ServerKeys>> askAboutKeys(Client& client, net::Transport& servers, net::AskAboutKeys ask);
-// "blocks-1, shard-2": those with an error. Empty: there are none.
-std::string unconfirmed(const std::vector<ServerKeys>& servers);
 // Of all servers together.
 std::set<net::KeyUser> usersOf(const std::vector<ServerKeys>& servers);
 

@@ -32,8 +32,7 @@ Task<Result<u16>> addShards(Client& client, u64 count, std::function<void()> beg
     CO_TRY_OK(known);
     CO_TRY_OK(co_await client.cluster.refresh());
     // New shards would erase the blocks that a newer backup still needs.
-    const backup::GetRestored restored;
-    CO_TRY(const auto root, co_await client.metadata.caller().query(groupOf(kRoot.shard()), restored));
+    CO_TRY(const auto root, co_await askGroup<backup::GetRestored>(client, groupOf(kRoot.shard())));
     if (!root.confirmed)
         co_return Error(Code::Conflict, "a restore is not confirmed yet; run `skua admin restore --confirm` first");
     const u16 from = client.cluster.shards();

@@ -72,13 +72,6 @@ void addServers(const UpgradeFacts& facts, UpgradeReport& report) {
 
 } // namespace
 
-std::string spanText(u64 ms) {
-    const u64 s = (ms + 999) / 1000;
-    if (s < 120) return fmt::format("{} second{}", s, s == 1 ? "" : "s");
-    if (s < 120 * 60) return fmt::format("{} minutes", (s + 30) / 60);
-    return fmt::format("{} hours", (s + 1800) / 3600);
-}
-
 UpgradeReport reportUpgrade(const UpgradeFacts& facts) {
     UpgradeReport report;
     report.servers = nlohmann::json::array();
@@ -131,8 +124,7 @@ UpgradeReport reportUpgrade(const UpgradeFacts& facts) {
 }
 
 Task<Result<std::optional<registry::GetLevels::Reply>>> levelsOf(Client& client) {
-    const registry::GetLevels request;
-    auto levels = co_await client.metadata.caller().query(kRegistryGroup, request);
+    auto levels = co_await askGroup<registry::GetLevels>(client, kRegistryGroup);
     if (levels) co_return std::optional(std::move(*levels));
     // Release 2 does not know the request.
     if (levels.code() != Code::Invalid && levels.code() != Code::NotPermitted) co_return levels.error();

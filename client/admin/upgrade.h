@@ -35,7 +35,4 @@ Task<Result<>> lookAtUpgrade(Client& client, UpgradeFacts& facts);
 // refused, because a server does not respond or runs an earlier release. `facts` are those of the last look.
 Task<Result<bool>> steerUpgrade(Client& client, bool hold, UpgradeFacts& facts);
 
-// "9 minutes", "40 seconds".
-std::string spanText(u64 ms);
-
 } // namespace skua::admin

@@ -6,6 +6,7 @@
 namespace skua::cli {
 
 void addCluster(Commands& all);
+void addSetup(Commands& all);
 void addStatus(Commands& all);
 void addTop(Commands& all);
 void addMount(Commands& all);

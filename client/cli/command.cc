@@ -10,13 +10,15 @@
 #include <cstring>
 #include <ctime>
 #include <nlohmann/json.hpp>
-#include "client/budgets.h"
+#include "client/admin/calls.h"
 #include "client/cli/mount_path.h"
-#include "core/base/machine.h"
+#include "client/host/programs.h"
 
 namespace skua::cli {
 
-std::string Commands::groupHelp(const std::string& name) const {
+namespace {
+
+std::string groupHelp(const std::string& name) {
     if (name == "cluster") return "Manages a cluster on this machine";
     if (name == "policy") return "Shows and changes how files are stored";
     if (name == "volume") return "Manages volumes, to which keys can be confined";
@@ -29,7 +31,29 @@ std::string Commands::groupHelp(const std::string& name) const {
     return "Commands for administrators";
 }
 
-Flags& Commands::add(const std::string& name, const std::string& help, const std::string& example, std::function<int()> run) {
+// One line a message, whatever names are in it: control characters as \ooo.
+std::string oneLine(const std::string& message) {
+    std::string out;
+    for (const char c : message) {
+        const auto byte = static_cast<unsigned char>(c);
+        out += byte >= 0x20 && byte != 0x7f ? std::string(1, c) : fmt::format("\\{:03o}", byte);
+    }
+    return out;
+}
+
+Task<int> workOnEach(Client& client, const std::vector<std::string>& texts, const PathWork& work) {
+    FileSystem fs(client);
+    int code = kFine;
+    for (const std::string& text : texts) {
+        const auto done = co_await work(fs, *remotePath(text));
+        if (!done) code = fail(done.error());
+    }
+    co_return code;
+}
+
+} // namespace
+
+Flags& Commands::add(const std::string& name, const std::string& help, const std::string& example, Run run) {
     Flags* parent = &root_;
     std::string own = name;
     for (std::size_t space = name.find(' '); space != name.npos; space = name.find(' ', space + 1)) {
@@ -55,32 +79,11 @@ const Flags& Commands::chosen() const {
 }
 
 int Commands::run() {
-    for (const Command& c : all_)
-        if (c.flags->chosen()) return c.run();
-    return usage("a command is missing; `skua --help` lists them");
+    const auto command = std::ranges::find_if(all_, [](const Command& c) { return c.flags->chosen(); });
+    if (command == all_.end()) return usage("a command is missing; `skua --help` lists them");
+    const Result<int> code = command->run();
+    return code ? *code : usage(code.error().detail);
 }
-
-namespace {
-// One line a message, whatever names are in it: control characters as \ooo.
-std::string oneLine(const std::string& message) {
-    std::string out;
-    for (const char c : message) {
-        const auto byte = static_cast<unsigned char>(c);
-        out += byte >= 0x20 && byte != 0x7f ? std::string(1, c) : fmt::format("\\{:03o}", byte);
-    }
-    return out;
-}
-
-Task<int> workOnEach(Client& client, const std::vector<std::string>& texts, const PathWork& work) {
-    FileSystem fs(client);
-    int code = kFine;
-    for (const std::string& text : texts) {
-        const auto done = co_await work(fs, *remotePath(text));
-        if (!done) code = fail(done.error());
-    }
-    co_return code;
-}
-} // namespace
 
 int fail(const std::string& message) {
     std::fprintf(stderr, "skua: %s\n", oneLine(message).c_str());
@@ -92,6 +95,8 @@ int usage(const std::string& message) {
     fail(message);
     return kUsage;
 }
+void printWarning(const std::string& message) { fail(message); }
+void printProgress(const std::string& line) { std::fprintf(stderr, "%s\n", line.c_str()); }
 void flushOutput(bool fine) {
     if (std::fflush(stdout) == 0 && fine) return;
     if (errno != EPIPE) std::fprintf(stderr, "skua: standard output: %s\n", std::strerror(errno));
@@ -112,25 +117,9 @@ void JsonList::add(const nlohmann::json& value) {
 }
 void JsonList::end() { print(any_ ? "\n]\n" : "[]\n"); }
 
-int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits,
-                const std::string& administrator) {
-    client::ProcessOptions options;
-    options.administrator = administrator;
-    options.client.limits = limits;
-    options.config = settings.config;
-    const auto waiting = [](const std::string& why) { std::fprintf(stderr, "skua: waiting for the cluster: %s\n", why.c_str()); };
-    options.waiting = waiting;
-    client::fitBudgets(options.client, usableMemory());
-    auto process = client::Process::make(std::move(options));
-    if (!process) {
-        const Error& e = process.error();
-        if (e.code != Code::NotFound) return fail(e);
-        return fail(e.detail + (e.detail.find("cluster up") == std::string::npos
-                                    ? "; `skua cluster up` makes a cluster on this machine"
-                                    : ""));
-    }
-    (*process)->client().spaceWait.tell = waiting;
-    return work(**process);
+int withProcess(const Settings& settings, const ProcessWork& work, net::CallerLimits limits, const std::string& administrator) {
+    const auto process = admin::connect(settings.config, printWarning, limits, administrator);
+    return process ? exitCode(work(**process)) : fail(process.error().detail);
 }
 
 int withClient(client::Process& process, const std::function<Task<Result<>>(Client&)>& work) {
@@ -162,6 +151,13 @@ int forEachPath(const Settings& settings, const std::vector<std::string>& texts,
     for (const std::string& text : texts)
         if (const auto path = remotePath(text); !path) return usage(path.error().detail);
     return withClientCode(settings, [&](Client& client) { return workOnEach(client, texts, work); });
+}
+
+int execProgram(const std::vector<std::string>& command) {
+    const auto program = host::findProgram(command.front());
+    if (!program) return fail(program.error());
+    ::execv(program->c_str(), host::pointersTo(command).data());
+    return fail(*program + " cannot be run");
 }
 
 bool matches(const std::string& pattern, const std::string& name) { return fnmatch(pattern.c_str(), name.c_str(), 0) == 0; }

@@ -15,6 +15,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
+#include "client/admin/sentences.h"
 #include "client/process.h"
 #include "client/tree/walk.h"
 #include "client/wording.h"
@@ -37,8 +38,10 @@ struct Settings {
 class Commands {
 public:
     Commands(Flags& root, Settings& settings) : root_(root), settings(settings) {}
+    // Returns the exit code. An Error is about the command line: its detail is printed, and the code is kUsage.
+    using Run = std::function<Result<int>()>;
     // `name` may be several words ("admin key add"): the groups before the last are made once.
-    Flags& add(const std::string& name, const std::string& help, const std::string& example, std::function<int()> run);
+    Flags& add(const std::string& name, const std::string& help, const std::string& example, Run run);
     // Of the command that was chosen; kUsage if none.
     int run();
 
@@ -47,10 +50,9 @@ public:
     struct Command {
         std::string name, help, example;
         Flags* flags = nullptr;
-        std::function<int()> run;
+        Run run;
     };
     const std::vector<Command>& all() const { return all_; }
-    std::string groupHelp(const std::string& name) const;
 
 private:
     Flags& root_;
@@ -72,6 +74,16 @@ using client::told;
 int fail(const Error& error);
 int fail(const std::string& message);
 int usage(const std::string& message);
+void printWarning(const std::string& message); // as fail()
+void printProgress(const std::string& line);   // to stderr, as it is
+// Returns the exit code of a command that passes errors up, and prints its error.
+inline int exitCode(const Result<int>& done) { return done ? *done : fail(done.error()); }
+// Puts the name of the option in front of the reason why its value is refused.
+template <class T>
+Result<T> ofOption(const std::string& option, Result<T> parsed) {
+    if (parsed) return parsed;
+    return Error(Code::Invalid, option + ": " + parsed.error().detail);
+}
 void print(const char* text);
 void print(const std::string& text); // to stdout; a closed pipe ends the program silently
 void print(const nlohmann::json& value);
@@ -91,7 +103,8 @@ int withClient(client::Process& process, const std::function<Task<Result<>>(Clie
 // The same, with exit codes of its own.
 int withClientCode(const Settings& settings, const std::function<Task<int>(Client&)>& work);
 // `limits`: of metadata requests. `administrator`: as in ProcessOptions.
-int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits = {},
+using ProcessWork = std::function<Result<int>(client::Process&)>;
+int withProcess(const Settings& settings, const ProcessWork& work, net::CallerLimits limits = {},
                 const std::string& administrator = {});
 
 // Runs `work` with a path as the user wrote it. One that is no path in SkuaFS is a usage error.
@@ -103,6 +116,9 @@ int forEachPath(const Settings& settings, const std::vector<std::string>& texts,
 inline client::Walk reportingWalk(u32 depth_most = ~0u) {
     return {[](const Error& error) { fail(error); }, depth_most};
 }
+
+// Replaces this process by one of our programs. It returns only if that fails.
+int execProgram(const std::vector<std::string>& command);
 
 using client::shellQuoted;
 // For stdout: quoted on a terminal, the very bytes elsewhere.

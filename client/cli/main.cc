@@ -2,7 +2,6 @@
 #include <filesystem>
 #include "client/cli/all.h"
 #include "client/cli/interrupt.h"
-#include "client/cli/setup/setup.h"
 #include "core/base/config.h"
 #include "core/base/log.h"
 

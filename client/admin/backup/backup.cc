@@ -101,8 +101,7 @@ Task<Result<TakenBackup>> backUp(Client& client, BackupWriter& file) {
         const Code code = done.code();
         const bool passes =
             code == Code::Expired || code == Code::Unavailable || code == Code::OutcomeUnknown || code == Code::Busy;
-        const std::string why = code == Code::Conflict ? done.error().detail : client::told(done.error());
-        if (!passes || tries == kTries) co_return Error(code, "no backup was written: " + why);
+        if (!passes || tries == kTries) co_return Error(code, "no backup was written: " + messageOf(done.error()));
         co_await sleepFor(client.clock, kSecond);
     }
 }

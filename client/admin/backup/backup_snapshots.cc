@@ -4,7 +4,7 @@
 #include <fstream>
 #include <iomanip>
 #include <ranges>
-#include "client/tree/snapshots/snapshots.h"
+#include "client/admin/calls.h"
 #include "client/vfs/paths/path_error.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
@@ -74,8 +74,7 @@ Task<> dropSnapshots(client::Client& client, BackupSnapshots snapshots) {
 }
 
 Task<Result<>> dropSnapshotsOfOldBackups(client::Client& client, std::string file, bool written) {
-    const backup::GetRestored question;
-    CO_TRY(const auto restored, co_await client.metadata.caller().query(groupOf(kRoot.shard()), question));
+    CO_TRY(const auto restored, co_await askGroup<backup::GetRestored>(client, groupOf(kRoot.shard())));
     if (restored.restoring != 0 || !restored.confirmed) co_return Ok{};
     const fs::path own = wholePath(file);
     CO_TRY(const std::string folder, noteOfFolder(own.parent_path()));

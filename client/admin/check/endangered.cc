@@ -33,7 +33,7 @@ std::vector<BlockServiceId> lostDisks(client::Cluster& cluster, Silent silent) {
     return lost;
 }
 
-Task<> askShard(Asking& all, ShardId shard) {
+Task<Result<>> askShard(Asking& all, ShardId shard) {
     shard::Endangered request;
     ContentId last;
     bool last_unreadable = false;
@@ -100,8 +100,8 @@ bool anyDiskIsSilent(client::Cluster& cluster) {
 
 Task<Endangered> findEndangered(Client& client, u64 limit_ns, std::function<void(const EndangeredPart&)> each, Silent silent) {
     Asking all{client, limit_ns == 0 ? 0 : client.clock.now().value + limit_ns, each, silent, {}};
-    const std::function<Task<>(ShardId)> ask = [&](ShardId shard) { return askShard(all, shard); };
-    co_await forEachShard(client, ask);
+    const ShardWork ask = [&](ShardId shard) { return askShard(all, shard); };
+    (void)co_await forEachShard(client, ask);
     co_return std::move(all.found);
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 constexpr int kLooks = 3; // what is under way when it is looked at is not so a second later, twice
 
-std::string shardName(u16 s) { return "shard " + std::to_string(s); }
+std::string shardName(ShardId s) { return "shard " + std::to_string(s.value); }
 
 // None: who leads the group does not know the request yet, so `what` is not judged.
 template <class R>
@@ -25,24 +25,9 @@ Task<Result<std::optional<typename R::Reply>>> askNewer(Client& client, GroupId 
     co_return known;
 }
 
-Task<> noteFailure(Task<Result<>> work, Result<>& outcome) {
-    if (!outcome) co_return Ok{};
-    const auto done = co_await std::move(work);
-    if (outcome) outcome = done;
-    co_return Ok{};
-}
-
-// Several shards at once. Returns the first error; shards that have not begun by then are left out.
-Task<Result<>> inEachShard(Client& client, const std::function<Task<Result<>>(u16)>& work) {
-    Result<> outcome = Ok{};
-    const std::function<Task<>(ShardId)> one = [&](ShardId shard) { return noteFailure(work(shard.value), outcome); };
-    co_await forEachShard(client, one);
-    co_return outcome;
-}
-
 // The shard checks its own rows, and tells what crosses groups.
-Task<Result<>> look(Client& client, u16 s, bool volumes, FsckJoin& join, std::set<std::string>& problems) {
-    const GroupId group = groupOf(ShardId{s});
+Task<Result<>> look(Client& client, ShardId s, bool volumes, FsckJoin& join, std::set<std::string>& problems) {
+    const GroupId group = groupOf(s);
     shard::Check check{{}, volumes};
     do {
         CO_TRY(auto reply, co_await client.metadata.caller().query(group, check));
@@ -96,9 +81,9 @@ Task<Result<>> judgeSnapshots(Client& client, Fsck& found) {
 }
 
 // Are the totals of a shard what its rows add up to? False: it changed while they were counted.
-Task<Result<bool>> judgeTotals(Client& client, u16 s, bool volumes, Fsck& found) {
+Task<Result<bool>> judgeTotals(Client& client, ShardId s, bool volumes, Fsck& found) {
     shard::TotalsRow counted;
-    const GroupId group = groupOf(ShardId{s});
+    const GroupId group = groupOf(s);
     const std::string what = "the totals of " + shardName(s);
     shard::CheckTotals check{{}, volumes};
     u64 changes = 0, of_volumes = 0;
@@ -122,7 +107,7 @@ Task<Result<bool>> judgeTotals(Client& client, u16 s, bool volumes, Fsck& found)
     }
 }
 
-Task<Result<>> judgeTotalsPatiently(Client& client, u16 s, bool volumes, Fsck& found) {
+Task<Result<>> judgeTotalsPatiently(Client& client, ShardId s, bool volumes, Fsck& found) {
     for (int n = 0; n < kLooks; n++) {
         if (n > 0) co_await sleepFor(client.clock, kSecond);
         CO_TRY(const bool judged, co_await judgeTotals(client, s, volumes, found));
@@ -137,16 +122,15 @@ Task<Result<>> judgeTotalsPatiently(Client& client, u16 s, bool volumes, Fsck& f
 Task<Result<Fsck>> fsck(Client& client) {
     Fsck found;
     CO_TRY_OK(co_await askRegistry(client, found));
-    const registry::GetLevels ask;
-    const auto levels = co_await client.metadata.caller().query(kRegistryGroup, ask);
+    const auto levels = co_await askGroup<registry::GetLevels>(client, kRegistryGroup);
     const bool volumes = levels && levels->ready >= levelFor(Feature::kVolumes);
     Findings suspicious;
     std::set<std::string> own; // what the shards say of their own rows
     for (int n = 0; n < kLooks; n++) {
         FsckJoin join(n == 0 ? nullptr : &suspicious);
         std::set<std::string> now_own;
-        const std::function<Task<Result<>>(u16)> lookAt = [&](u16 s) { return look(client, s, volumes, join, now_own); };
-        CO_TRY_OK(co_await inEachShard(client, lookAt));
+        const ShardWork lookAt = [&](ShardId s) { return look(client, s, volumes, join, now_own); };
+        CO_TRY_OK(co_await forEachShard(client, lookAt));
         const bool all_own = now_own.size() < FsckJoin::kMostFindings;
         if (n == 0) own = std::move(now_own);
         else std::erase_if(own, [&](const std::string& problem) { return !now_own.contains(problem); });
@@ -168,8 +152,8 @@ Task<Result<Fsck>> fsck(Client& client) {
     }
     found.problems.merge(own);
     for (const auto& [_, words] : suspicious) found.problems.insert(words);
-    const std::function<Task<Result<>>(u16)> totals = [&](u16 s) { return judgeTotalsPatiently(client, s, volumes, found); };
-    CO_TRY_OK(co_await inEachShard(client, totals));
+    const ShardWork totals = [&](ShardId s) { return judgeTotalsPatiently(client, s, volumes, found); };
+    CO_TRY_OK(co_await forEachShard(client, totals));
     if (levels && levels->ready >= levelFor(Feature::kSnapshots)) {
         const auto judged = co_await judgeSnapshots(client, found);
         if (!judged) found.unjudged.insert("whether all shards have all snapshots: " + judged.error().message());

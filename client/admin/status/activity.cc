@@ -58,10 +58,9 @@ Json activityBetween(Client& client, const Counters& before, const Counters& now
     u64 read = 0, written = 0, requests = 0, capacity = 0, used = 0, free = 0;
     std::map<u32, std::pair<u64, u64>> flows; // by server: read, written
     for (const registry::DiskRow& row : map.disks) {
-        const auto& services = client.cluster.services();
-        const auto service = services.find(row.id.value);
-        if (service == services.end()) continue;
-        const client::Service& d = service->second;
+        const client::Service* service = client.cluster.service(row.id);
+        if (!service) continue;
+        const client::Service& d = *service;
         Json one = {{"id", row.id.value}, {"server", serverName(map, row.server, "?")}, {"up", d.up}};
         one.update({{"capacity", d.capacity}, {"used", d.used}, {"free", d.free}});
         capacity += d.capacity, used += d.used, free += d.up ? d.free : 0;

@@ -2,7 +2,7 @@
 // not answer within a second is left out.
 #pragma once
 
-#include "client/admin/status/repairs.h"
+#include "client/admin/repairs.h"
 
 namespace skua::admin {
 

@@ -5,8 +5,8 @@
 #include "client/admin/check/endangered.h"
 #include "client/admin/disks.h"
 #include "client/admin/keys.h"
+#include "client/admin/repairs.h"
 #include "client/admin/shards.h"
-#include "client/admin/status/repairs.h"
 #include "client/admin/status/troubles.h"
 #include "client/admin/upgrade.h"
 #include "client/mounts/key_end.h"
@@ -88,8 +88,7 @@ bool allLed(const registry::ClusterMap& map, const Hints& hints) {
 }
 
 Task<nlohmann::json> askLastBackup(Client& client) {
-    const backup::GetLastBackup ask;
-    const auto last = co_await client.metadata.caller().query(kRegistryGroup, ask);
+    const auto last = co_await askGroup<backup::GetLastBackup>(client, kRegistryGroup);
     nlohmann::json facts;
     if (!last) co_return facts;
     facts["taken"] = facts["age_seconds"] = nullptr;
@@ -371,8 +370,7 @@ Task<Result<Status>> gather(Client& client, net::Transport* servers, HostFacts f
     out["secure"] = nullptr;
     if (shards.space && upgrade.levels) { // A new cluster can be secure before it has its level.
         const bool has_keys = upgrade.levels->ready >= levelFor(Feature::kVolumes);
-        const registry::GetOwnKey ask;
-        const auto own = co_await client.metadata.caller().query(kRegistryGroup, ask);
+        const auto own = co_await askGroup<registry::GetOwnKey>(client, kRegistryGroup);
         if (own || !has_keys) out["secure"] = own && own->settings.secure;
         if (own && has_keys && !confined) report.keys = co_await warningAboutKeys(client, own->settings.secure);
     }

@@ -2,12 +2,11 @@
 #include "client/cli/admin/admin.h"
 
 #include <fmt/format.h>
-#include <filesystem>
 #include <nlohmann/json.hpp>
 #include "client/admin/check/fsck.h"
 #include "client/admin/members.h"
 #include "client/cli/all.h"
-#include "client/cli/cluster/cluster_disks.h"
+#include "client/local/disks.h"
 
 namespace skua::cli {
 
@@ -16,7 +15,7 @@ namespace {
 Result<int> servers(client::Process& process, bool as_json) {
     Client& client = process.client();
     TRY_OK(process.run(client.cluster.refresh()));
-    const std::map<u32, std::string> known = diskFolders(process);
+    const std::map<u32, std::string> known = local::diskFolders(process);
     nlohmann::json json = nlohmann::json::array();
     for (const auto& s : client.cluster.map().servers) {
         const bool up = admin::hintIfUp(client.cluster.serverHints(), s.id);
@@ -59,7 +58,7 @@ Task<Result<>> takeOver(Client& client, Replace o) {
 }
 
 Result<int> replaceHere(client::Process& process, Replace o) {
-    LocalCluster cluster(std::filesystem::path(process.config().file()).parent_path().string());
+    const auto cluster = local::LocalCluster::of(process.config().file());
     TRY(const registry::ServerRow row, admin::serverNamed(process.client().cluster.map(), o.name));
     o.name = row.name; // it may have been said by its id
     auto command = cluster.commandOf(o.name);
@@ -112,9 +111,7 @@ Result<int> fsck(client::Process& process) {
 
 void addAdmin(Commands& all) {
     const auto add = [&all](const char* name, const char* help, const char* example, auto run) -> Flags& {
-        return all.add(name, help, example, [&all, run] {
-            return withProcess(all.settings, [&](client::Process& process) { return exitCode(run(process)); });
-        });
+        return all.add(name, help, example, [&all, run] { return withProcess(all.settings, run); });
     };
     auto o = std::make_shared<Replace>();
     Flags& f = add("admin replace-server",

@@ -1,7 +1,7 @@
 // What the `admin` commands share. They parse and print; client/admin does the work.
 #pragma once
 
-#include "client/admin/calls.h"
+#include "client/admin/key_work.h"
 #include "client/cli/command.h"
 
 namespace skua::cli {
@@ -11,13 +11,11 @@ namespace skua::cli {
 using KeyedWork = std::function<Task<Result<>>(Client&, net::Pool&)>;
 int withClusterKey(client::Process& process, const KeyedWork& work);
 int withClusterKey(const Settings& settings, const KeyedWork& work);
-// The same with the whole process. It needs no client's key, which may be revoked or lost.
-int asAdministrator(const Settings& settings, const std::function<Task<Result<>>(client::Process&)>& work);
 // Adds a command that does nothing but that.
 Flags& addKeyed(Commands& all, const std::string& name, const std::string& help, const std::string& example, KeyedWork work);
-
-// Returns the exit code of a command that passes errors up, and prints its error.
-inline int exitCode(const Result<int>& done) { return done ? *done : fail(done.error()); }
+// As withClusterKey(), with the list of keys, for a cluster that has level 9.
+using admin::KeyWork;
+int withKeyList(const Settings& settings, const admin::KeyTask& work);
 
 // Removes the disks that admin::disksNamed() finds, unless a file needs one of them. Returns the exit code.
 int removeDisks(client::Process& process, const std::string& text);

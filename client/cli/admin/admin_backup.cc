@@ -90,7 +90,7 @@ Result<> makeRegistry(const Settings& settings, const std::string& path) {
     const auto keys = net::Keys::load(config->path("cluster_key"));
     if (!addresses || addresses->empty() || !keys) return Ok{};
     auto ring = Ring::makeOrExit();
-    admin::Connections servers(*ring, net::Credentials::server(*keys, "skua admin"));
+    admin::Connections servers(*ring, net::Credentials::server(*keys, admin::kAdministrator));
     return runBlocking(*ring, admin::makeRegistryIfMissing(*ring, servers.pool(), *addresses, path, keys->cluster()));
 }
 

@@ -2,7 +2,7 @@
 //
 //   cluster.key: {old} ─ new ─► {old, next} ─ the administrator copies it ─ use ─ all keys are rotated ─ retire ─► {next}
 #include <fmt/format.h>
-#include "client/cli/admin/key_work.h"
+#include "client/cli/admin/admin.h"
 
 namespace skua::cli {
 
@@ -10,22 +10,13 @@ namespace {
 
 constexpr std::size_t kMostNamed = 10; // in one message
 
-Error refusal(std::string why) {
-    Error error(Code::Conflict);
-    error.detail = std::move(why); // it may be longer than a message allows
-    return error;
-}
+Error refusal(std::string why) { return admin::wholeError(Code::Conflict, std::move(why)); }
 
-std::string some(const std::set<std::string>& names) {
-    const std::size_t shown = std::min(names.size(), kMostNamed);
-    const std::string first =
-        fmt::format("{}", fmt::join(names.begin(), std::next(names.begin(), static_cast<i64>(shown)), ", "));
-    return shown == names.size() ? first : fmt::format("{} and {} more", first, names.size() - shown);
-}
+std::string some(const std::set<std::string>& names) { return admin::someOf({names.begin(), names.end()}, kMostNamed); }
 
 Result<> writeGenerations(const KeyWork& work, std::vector<net::Generation> generations) {
     const net::Keys next(work.keys.cluster(), {std::move(generations), work.keys.file().tls, work.keys.secure()});
-    return replaceSecret(work.config.path("cluster_key"), next.text());
+    return admin::replaceSecret(work.config.path("cluster_key"), next.text());
 }
 
 std::set<std::string> outdatedKeys(const KeyWork& work, u16 generation) {
@@ -83,7 +74,7 @@ Task<Result<>> useNext(KeyWork& work, bool force) {
     const registry::RaiseKeySettings request{{.generation = next.number()}};
     CO_TRY(const net::KeyVersion version, co_await admin::changeKeys(work.client, request));
     const std::string done = fmt::format("the cluster uses generation {} of its key", next.number());
-    const Result<> confirmed = co_await confirmAtServers(work, version, done);
+    const Result<> confirmed = co_await admin::confirmAtServers(work, version, done);
     if (!force) CO_TRY_OK(confirmed);
     print(done + ", and still accepts the one before\n");
     if (const auto names = outdatedKeys(work, next.number()); !names.empty())
@@ -110,7 +101,7 @@ Task<Result<>> retireOld(KeyWork& work, bool force) {
     std::erase_if(kept, [&](const net::Generation& one) { return one.number() < present; });
     if (!kept.empty()) CO_TRY_OK(writeGenerations(work, kept));
     const std::string done = fmt::format("generation {} is retired", present - 1);
-    CO_TRY_OK(co_await confirmAtServers(work, version, done));
+    CO_TRY_OK(co_await admin::confirmAtServers(work, version, done));
     print(fmt::format("{}\nnext: copy {} to every machine that has it, and to where you keep it for restores\n", done,
                       work.config.path("cluster_key")));
     co_return Ok{};

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include "client/admin/disks.h"
 #include "client/cli/admin/admin.h"
-#include "client/cli/cluster/cluster_disks.h"
+#include "client/local/disks.h"
 
 namespace skua::cli {
 
@@ -77,7 +77,7 @@ int removeDisks(client::Process& process, const std::string& text) {
     const int code = withClusterKey(process, [&](Client& client, net::Pool& pool) { return remove(client, pool, text); });
     if (code != kFine) return code;
     for (const std::string& server : admin::emptiedServers(before, text)) {
-        const auto said = retireServer(process.config().file(), server);
+        const auto said = local::retireServer(process.config().file(), server);
         if (!said) return fail(said.error());
         if (!said->empty()) print(*said + "\n");
     }

@@ -3,7 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <filesystem>
-#include "client/cli/admin/key_work.h"
+#include "client/cli/admin/admin.h"
 #include "client/cli/owners.h"
 #include "client/tree/volumes.h"
 #include "core/base/durable.h"
@@ -18,16 +18,10 @@ struct KeyOptions {
     bool read_only = false, clear = false, all = false, force = false, s3 = false;
 };
 
-Result<u64> durationOf(const char* option, const std::string& text) {
-    const auto ns = parseDuration(text);
-    if (!ns) return Error(Code::Invalid, fmt::format("{}: {}", option, ns.error().detail));
-    return ns;
-}
-
 // 0: for ever.
 Result<u64> lifeOf(const std::string& text) {
     if (text == "never") return u64{0};
-    TRY(const u64 ns, durationOf("--expires", text));
+    TRY(const u64 ns, ofOption("--expires", parseDuration(text)));
     if (ns == 0) return Error(Code::Invalid, "--expires takes a duration such as 90d, or `never`");
     return ns;
 }
@@ -90,19 +84,15 @@ Result<> giveOut(KeyWork& work, const net::KeyRow& key, const std::string& outpu
         "# Save this on the client as /etc/skua/skua.conf or ~/.config/skua/skua.conf, with mode 600.\n"
         "registry = {}\n{}",
         fmt::join(registry, ", "), credentials.clientText());
-    if (!output.empty()) return replaceSecret(output, text);
+    if (!output.empty()) return admin::replaceSecret(output, text);
     printSecret(text);
     return Ok{};
 }
 
-// The key works at all servers that run. The others hear of it when they start.
-Task<Result<>> announce(KeyWork& work, registry::ChangedKey changed, std::string output) {
-    const net::AskAboutKeys ask{changed.version};
-    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
-    const Result<> given = giveOut(work, changed.key, output);
-    if (given) co_return Ok{};
-    co_return Error(Code::Conflict,
-                    fmt::format("{}; `skua admin key show {}` prints the key", told(given.error()), changed.key.name()));
+Result<> giveOutNew(KeyWork& work, const net::KeyRow& key, const std::string& output) {
+    const Result<> given = giveOut(work, key, output);
+    if (given) return Ok{};
+    return Error(Code::Conflict, fmt::format("{}; `skua admin key show {}` prints the key", told(given.error()), key.name()));
 }
 
 Task<Result<>> addKey(KeyWork& work, KeyOptions o, registry::AddKey request) {
@@ -111,10 +101,10 @@ Task<Result<>> addKey(KeyWork& work, KeyOptions o, registry::AddKey request) {
         CO_TRY(request.limits.volume, co_await client::volumeAt(work.client.metadata, *remotePath(o.volume)));
     }
     request.secret = admin::newSecret(work.keys);
-    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeAndAnnounce(work, request));
     if (request.limits.any() && !work.list.settings.secure)
         (void)fail("warning: unnamed keys have no limits, and work until you run `skua admin secure`");
-    co_return co_await announce(work, changed, o.output);
+    co_return giveOutNew(work, changed.key, o.output);
 }
 
 Task<Result<>> showKey(KeyWork& work, KeyOptions o) {
@@ -122,7 +112,7 @@ Task<Result<>> showKey(KeyWork& work, KeyOptions o) {
     CO_TRY(const net::KeyRow key, admin::keyNamed(work.list, o.name));
     if (key.ended()) co_return Error(Code::Conflict, "the key '" + o.name + "' is revoked or has expired");
     if (!o.s3) co_return giveOut(work, key, o.output);
-    CO_TRY(const std::string lines, s3Variables(work, key));
+    CO_TRY(const std::string lines, admin::s3Variables(work, key));
     printSecret(lines);
     co_return Ok{};
 }
@@ -131,7 +121,7 @@ Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Flags& flags) 
     TRY_OK(net::checkKeyName(o.name));
     registry::RotateKey rotate;
     rotate.name = o.name;
-    TRY(rotate.keep_ns, durationOf("--keep", o.keep));
+    TRY(rotate.keep_ns, ofOption("--keep", parseDuration(o.keep)));
     if (flags.given("--expires")) { TRY(rotate.lives_ns, lifeOf(o.expires)); }
     return rotate;
 }
@@ -144,17 +134,15 @@ Task<Result<>> rotateKey(KeyWork& work, KeyOptions o, registry::RotateKey reques
                                                     "`skua admin key show {}` prints the newest one, or use --force",
                                                     humanTime(key.previous_until), request.name));
     request.secret = admin::newSecret(work.keys);
-    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
-    CO_TRY_OK(co_await announce(work, changed, o.output));
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeAndAnnounce(work, request));
+    CO_TRY_OK(giveOutNew(work, changed.key, o.output));
     if (request.keep_ns != 0) co_return Ok{};
-    co_return co_await confirmAtServers(work, changed.version, "the old version of the key has ended");
+    co_return co_await admin::confirmAtServers(work, changed.version, "the old version of the key has ended");
 }
 
 Task<Result<>> extendKey(KeyWork& work, registry::ExtendKey request) {
     CO_TRY(const net::KeyRow before, admin::keyNamed(work.list, request.name));
-    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, request));
-    const net::AskAboutKeys ask{changed.version};
-    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeAndAnnounce(work, request));
     const Wall end = changed.key.expires;
     if (end != Wall{} && (before.expires == Wall{} || end < before.expires))
         (void)fail("warning: the key ends sooner than before, when " +
@@ -171,7 +159,7 @@ Task<Result<>> revokeKey(KeyWork& work, std::string name) {
     if (const auto own = net::Credentials::loadClient(own_file); own && own->name == name && net::isNamed(own->version))
         (void)fail(fmt::format("warning: this machine uses that key; `skua admin key add {} --rights all -o {}` makes a new one",
                                name, shellQuoted(own_file)));
-    CO_TRY_OK(co_await confirmAtServers(work, changed.version, done));
+    CO_TRY_OK(co_await admin::confirmAtServers(work, changed.version, done));
     print(done + ", and all servers have closed its connections\n");
     co_return Ok{};
 }
@@ -179,10 +167,8 @@ Task<Result<>> revokeKey(KeyWork& work, std::string name) {
 Task<Result<>> resumeKeys(KeyWork& work, std::vector<std::string> names) {
     for (const std::string& name : names) CO_TRY_OK(admin::keyNamed(work.list, name));
     const registry::ResumeKeys request{names};
-    CO_TRY(const auto reply, co_await admin::changeKeys(work.client, request));
-    const net::AskAboutKeys ask{reply.version};
-    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
-    print(fmt::format("resumed {} key{}\n", reply.resumed, reply.resumed == 1 ? "" : "s"));
+    CO_TRY(const auto reply, co_await admin::changeAndAnnounce(work, request));
+    print("resumed " + admin::counted(reply.resumed, "key") + "\n");
     co_return Ok{};
 }
 
@@ -194,10 +180,10 @@ void nameAndOutput(Flags& f, KeyOptions& o) {
 void addKeyAdd(Commands& all) {
     auto o = std::make_shared<KeyOptions>();
     Flags& f = all.add("admin key add", "Makes a named key, and prints the one file that its client needs",
-                       "skua admin key add lab-1 --volume /lab --squash 1000:1000 --expires 90d > lab-1.conf", [&all, o] {
-                           const auto request = requestOf(*o, all.chosen());
-                           if (!request) return usage(request.error().detail);
-                           return withKeyList(all.settings, [&](KeyWork& work) { return addKey(work, *o, *request); });
+                       "skua admin key add lab-1 --volume /lab --squash 1000:1000 --expires 90d > lab-1.conf",
+                       [&all, o]() -> Result<int> {
+                           TRY(const auto request, requestOf(*o, all.chosen()));
+                           return withKeyList(all.settings, [&](KeyWork& work) { return addKey(work, *o, request); });
                        });
     nameAndOutput(f, *o);
     f.option("--volume", o->volume, "The key reaches only this volume, which it sees as / (default: all files)");
@@ -211,10 +197,9 @@ void addKeyAdd(Commands& all) {
 void addKeyRotate(Commands& all) {
     auto o = std::make_shared<KeyOptions>();
     Flags& f = all.add("admin key rotate", "Makes a new version of a key, and prints its file",
-                       "skua admin key rotate lab-1 > lab-1.conf", [&all, o] {
-                           const auto request = rotationOf(*o, all.chosen());
-                           if (!request) return usage(request.error().detail);
-                           return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, *o, *request); });
+                       "skua admin key rotate lab-1 > lab-1.conf", [&all, o]() -> Result<int> {
+                           TRY(const auto request, rotationOf(*o, all.chosen()));
+                           return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, *o, request); });
                        });
     nameAndOutput(f, *o);
     f.option("--keep", o->keep, "The present version works for this time; 0: it ends at once");
@@ -226,11 +211,10 @@ void addKeyRotate(Commands& all) {
 void addKeyExtend(Commands& all) {
     auto o = std::make_shared<KeyOptions>();
     Flags& f = all.add("admin key extend", "Changes when a key expires, also after it has expired",
-                       "skua admin key extend lab-1 --expires 90d", [&all, o] {
+                       "skua admin key extend lab-1 --expires 90d", [&all, o]() -> Result<int> {
                            if (o->expires.empty()) return usage("say how long the key lasts, as in --expires 90d");
-                           const auto life = lifeOf(o->expires);
-                           if (!life) return usage(life.error().detail);
-                           return withKeyList(all.settings, [&](KeyWork& work) { return extendKey(work, {o->name, *life}); });
+                           TRY(const auto life, lifeOf(o->expires));
+                           return withKeyList(all.settings, [&](KeyWork& work) { return extendKey(work, {o->name, life}); });
                        });
     f.positional("NAME", o->name, "Name of the key");
     f.option("--expires", o->expires, "The key ends after this time from now, or `never`");

@@ -1,7 +1,7 @@
 // admin key list.
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/cli/admin/key_work.h"
+#include "client/cli/admin/admin.h"
 #include "client/tree/volumes.h"
 
 namespace skua::cli {

@@ -5,14 +5,14 @@
 //
 // The other registry servers begin with empty folders, and join it.
 #include <fmt/format.h>
-#include <unistd.h>
 #include <filesystem>
 #include "client/admin/keys.h"
 #include "client/admin/recovery/rebuild.h"
 #include "client/cli/admin/admin.h"
-#include "client/cli/cluster/local_cluster.h"
-#include "client/cli/setup/plan.h"
-#include "client/cli/setup/services.h"
+#include "client/host/files.h"
+#include "client/local/local_cluster.h"
+#include "client/setup/plan.h"
+#include "client/setup/services.h"
 #include "core/base/durable.h"
 
 namespace skua::cli {
@@ -31,7 +31,8 @@ void report(const admin::KeptMap& kept, const std::vector<std::string>& aside) {
 
 // --- a local cluster ------------------------------------------------------------------------------------------------
 
-Result<int> rebuildHere(LocalCluster& cluster, const std::vector<std::string>& registries, const admin::KeptMap& kept) {
+Result<int> rebuildHere(const local::LocalCluster& cluster, const std::vector<std::string>& registries,
+                        const admin::KeptMap& kept) {
     std::vector<std::string> aside;
     for (const std::string& name : registries) {
         TRY(const auto command, cluster.commandOf(name));
@@ -47,31 +48,22 @@ Result<int> rebuildHere(LocalCluster& cluster, const std::vector<std::string>& r
 
 // --- a machine that `skua setup` has prepared ------------------------------------------------------------------------
 
-Result<> giveToServers(const std::string& folder) {
-    const auto user = serviceUser();
-    if (!user) return Ok{};
-    for (const std::string& path : {folder, folder + "/REBUILD"})
-        if (::chown(path.c_str(), user->uid, user->gid) != 0)
-            return Error(fromErrno(errno), fmt::format("{} cannot be given to the user of the servers", path));
-    return Ok{};
-}
-
-Result<int> rebuildOnMachine(const ServerEnv& env, const std::string& folder, const admin::KeptMap& kept) {
+Result<int> rebuildOnMachine(const setup::ServerEnv& env, const std::string& folder, const admin::KeptMap& kept) {
     std::error_code ec;
     std::vector<std::string> aside;
     if (fs::exists(folder, ec)) {
-        const std::string to = unusedPath(folder + ".lost");
+        const std::string to = host::unusedPath(folder + ".lost");
         TRY_OK(durable::rename(folder, to));
         aside.push_back(to);
     }
     TRY_OK(admin::putMap(folder, kept));
-    TRY_OK(giveToServers(folder));
+    TRY_OK(setup::giveToServers(folder, true));
     report(kept, aside);
-    if (!systemdRuns()) {
+    if (!setup::systemdRuns()) {
         print("next: start the registry server on this machine\n");
     } else {
-        TRY_OK(startUnits({Service::kRegistry}, {Service::kRegistry}));
-        TRY_OK(waitListening(env, {Service::kRegistry}, 20'000));
+        TRY_OK(setup::startUnits({setup::Service::kRegistry}, {setup::Service::kRegistry}));
+        TRY_OK(setup::waitListening(env, {setup::Service::kRegistry}));
     }
     print(fmt::format(
         "next, on each other machine that ran a registry server: move {} away, and run `systemctl restart skua-registry`\n",
@@ -84,19 +76,19 @@ Result<int> rebuild(const Settings& settings, const std::string& file, bool disc
     const auto keys = net::Keys::load(config.path("cluster_key"));
     if (!keys) return fail("this needs the cluster's key: " + told(keys.error()));
     if (auto same = config.checkCluster("cluster_key", keys->cluster()); !same) return fail(same.error().detail);
-    LocalCluster cluster(fs::path(config.file()).parent_path().string());
+    const auto cluster = local::LocalCluster::of(config.file());
     std::vector<std::string> registries = cluster.names();
     std::erase_if(registries, [](const std::string& name) { return !name.starts_with("registry-"); });
-    const ServerEnv env = ServerEnv::parse(readWhole(kSetupEnv));
-    const std::string folder = env.get(Service::kRegistry, "--dir");
-    const bool machine = registries.empty() && config.file() == kSetupConfig && !folder.empty();
+    const setup::ServerEnv env = setup::ServerEnv::parse(host::readWhole(setup::kSetupEnv));
+    const std::string folder = env.get(setup::Service::kRegistry, "--dir");
+    const bool machine = registries.empty() && config.file() == setup::kSetupConfig && !folder.empty();
     if (registries.empty() && !machine)
         return fail(
             "this command works only where `skua setup` or `skua cluster up` made a registry server. Elsewhere, copy `map` from "
             "a metadata server's folder to an empty folder as REBUILD, and start skua-registry there");
     TRY(const auto addresses, config.registry());
     const auto ring = Ring::makeOrExit();
-    admin::Connections servers(*ring, net::Credentials::server(*keys, "skua admin"));
+    admin::Connections servers(*ring, net::Credentials::server(*keys, admin::kAdministrator));
     TRY_OK(runBlocking(*ring, admin::checkNoRegistryRuns(servers.pool(), addresses)));
     if (!discard) {
         if (machine) TRY_OK(admin::checkNoRegistryData(folder, keys->cluster()));

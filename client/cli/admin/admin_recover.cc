@@ -21,17 +21,16 @@ struct Wanted {
 bool agreed(bool yes) {
     if (yes) return true;
     if (!isatty(0)) {
-        std::fputs("skua: nothing was changed; use --yes to do this without a question\n", stderr);
+        fail("nothing was changed; use --yes to do this without a question");
         return false;
     }
     print(
         "Changes that only the other members had are lost, and their copies are locked out. If their servers can still be "
-        "started, "
-        "start them instead. Continue? [yes/no] ");
+        "started, start them instead. Continue? [yes/no] ");
     std::fflush(stdout);
     std::string answer;
     if (std::getline(std::cin, answer) && (answer == "yes" || answer == "y")) return true;
-    std::fputs("skua: nothing was changed\n", stderr);
+    fail("nothing was changed");
     return false;
 }
 
@@ -39,11 +38,10 @@ bool agreed(bool yes) {
 class RecoverCommand {
 public:
     RecoverCommand(const Settings& settings, const Wanted& wanted, const net::Keys& keys)
-        : settings_(settings), wanted_(wanted), credentials_(net::Credentials::server(keys, "skua admin")) {}
+        : settings_(settings), wanted_(wanted), credentials_(net::Credentials::server(keys, admin::kAdministrator)) {}
 
     Result<int> one(const Config& config, const admin::Recover& o) {
-        if (o.group != "registry")
-            return connected([&](client::Process& process, net::Pool& pool) { return recoverGroup(process, pool, o); });
+        if (o.group != "registry") return connected([&](client::Process& process) { return recoverGroup(process, o); });
         TRY(const auto addresses, config.registry());
         return recoverRegistry(o, addresses);
     }
@@ -61,18 +59,16 @@ public:
             if (!agreed(wanted_.yes) || exitCode(recoverRegistry({"registry", state.keep}, addresses)) != kFine) return kFailed;
             done_.push_back(kRegistryGroup);
         }
-        return connected([&](client::Process& process, net::Pool& pool) { return byPlan(process, pool); });
+        return connected([&](client::Process& process) { return byPlan(process); });
     }
 
 private:
-    int connected(const std::function<Result<int>(client::Process&, net::Pool&)>& work) {
-        const auto run = [&](client::Process& process) { return exitCode(work(process, process.pool())); };
-        return withProcess(settings_, run, {}, credentials_.name); // a recovered registry may suspend the client's key
-    }
+    // A recovered registry may suspend the client's key.
+    int connected(const ProcessWork& work) { return withProcess(settings_, work, {}, credentials_.name); }
 
-    Result<int> recoverGroup(client::Process& process, net::Pool& pool, const admin::Recover& o) {
+    Result<int> recoverGroup(client::Process& process, const admin::Recover& o) {
         std::optional<Error> locked_out;
-        const auto done = process.run(admin::recoverGroup(process.client(), pool, o, locked_out));
+        const auto done = process.run(admin::recoverGroup(process.client(), process.pool(), o, locked_out));
         if (locked_out)
             print(fmt::format("the other members of {} are still locked out ({}); run this command again\n", o.group,
                               locked_out->message()));
@@ -83,23 +79,23 @@ private:
     Result<int> recoverRegistry(const admin::Recover& o, const std::vector<std::string>& addresses) {
         TRY(const admin::Recovered done, runBlocking(*ring_, admin::recoverRegistry(*ring_, registries_.pool(), o, addresses)));
         if (o.damaged) return reportDamaged(o);
-        const int code = connected([&](client::Process& process, net::Pool& pool) -> Result<int> {
-            TRY_OK(process.run(admin::lockOutRegistries(process.client(), pool, done)));
+        const int code = connected([&](client::Process& process) -> Result<int> {
+            TRY_OK(process.run(admin::lockOutRegistries(process.client(), process.pool(), done)));
             if (const auto keys = process.run(admin::listKeys(process.client()))) print(admin::noteOnSuspension(*keys));
             return report(process.client().cluster.map(), o, done);
         });
-        if (code != kFine) std::fputs("skua: the other members are not locked out yet; run this command again\n", stderr);
+        if (code != kFine) fail("the other members are not locked out yet; run this command again");
         return code;
     }
 
     // A group that fails does not keep the next from its turn.
-    Result<int> byPlan(client::Process& process, net::Pool& pool) {
+    Result<int> byPlan(client::Process& process) {
         client::Cluster& cluster = process.client().cluster;
         TRY_OK(process.run(cluster.refresh()));
         const registry::ClusterMap map = cluster.map();
         for (const std::string& name : wanted_.keep)
             if (auto known = admin::serverNamed(map, name); !known) return usage(known.error().detail);
-        const auto plan = admin::planRecovery(map, process.run(admin::askMembers(pool, map)), wanted_.keep);
+        const auto plan = admin::planRecovery(map, process.run(admin::askMembers(process.pool(), map)), wanted_.keep);
         if (plan.empty() && done_.empty()) {
             print("nothing to do: no group has lost its majority\n");
             return kFine;
@@ -110,7 +106,7 @@ private:
         for (const admin::PlannedRecovery& one : plan) {
             const std::string name = admin::groupName(one.group);
             const int code =
-                one.refused.empty() ? exitCode(recoverGroup(process, pool, {name, one.keep})) : fail(name + ": " + one.refused);
+                one.refused.empty() ? exitCode(recoverGroup(process, {name, one.keep})) : fail(name + ": " + one.refused);
             (code == kFine ? done_ : failed).push_back(one.group);
         }
         if (!done_.empty()) print(admin::groupsText(done_) + (done_.size() == 1 ? " continues\n" : " continue\n"));

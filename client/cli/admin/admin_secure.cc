@@ -1,6 +1,6 @@
 // admin secure.
 #include <fmt/format.h>
-#include "client/cli/admin/key_work.h"
+#include "client/cli/admin/admin.h"
 
 namespace skua::cli {
 
@@ -17,9 +17,7 @@ Task<Result<net::KeyRow>> keyOfSetup(KeyWork& work) {
     // `skua setup` derives this version, also when it sets up new machines for a restore.
     if (add.limits.key == net::kSetupKey && !work.list.settings.secure) add.secret.version = work.keys.inUse().setupVersion();
     add.of_setup = true;
-    CO_TRY(const registry::ChangedKey changed, co_await admin::changeKeys(work.client, add));
-    const net::AskAboutKeys ask{changed.version};
-    (void)co_await admin::askAboutKeys(work.client, work.pool, ask);
+    CO_TRY(const registry::ChangedKey changed, co_await admin::changeAndAnnounce(work, add));
     co_return changed.key;
 }
 
@@ -34,7 +32,7 @@ Task<Result<>> replaceOwnKey(KeyWork& work, bool dry_run) {
     }
     CO_TRY(const net::KeyRow key, co_await keyOfSetup(work));
     CO_TRY(const net::Credentials named, admin::credentialsOf(work.keys, key));
-    CO_TRY_OK(replaceSecret(path, named.clientText()));
+    CO_TRY_OK(admin::replaceSecret(path, named.clientText()));
     print(fmt::format("{} has the named key '{}' now, which has all rights; copy it to the other servers\n", path, key.name()));
     co_return Ok{};
 }
@@ -44,7 +42,7 @@ Result<> markClusterKey(const KeyWork& work) {
     net::Keys::File file = work.keys.file();
     if (std::exchange(file.secure, true)) return Ok{};
     const std::string path = work.config.path("cluster_key");
-    TRY_OK(replaceSecret(path, net::Keys(work.keys.cluster(), std::move(file)).text()));
+    TRY_OK(admin::replaceSecret(path, net::Keys(work.keys.cluster(), std::move(file)).text()));
     print(path + " says now that the cluster is secure; copy it to the other servers, and to where you keep it for restores\n");
     return Ok{};
 }
@@ -68,7 +66,7 @@ Task<Result<>> makeSecure(KeyWork& work, bool dry_run) {
     const std::string done = "the cluster is secure";
     if (const Result<> marked = markClusterKey(work); !marked)
         co_return Error(marked.code(), done + ", but its key file does not say so yet: " + marked.error().detail);
-    CO_TRY_OK(co_await confirmAtServers(work, version, done));
+    CO_TRY_OK(co_await admin::confirmAtServers(work, version, done));
     print(done + ": servers accept only named keys, and encrypt all connections\n");
     co_return Ok{};
 }

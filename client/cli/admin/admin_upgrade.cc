@@ -1,8 +1,7 @@
 // admin upgrade: which server runs which release, and the cluster's level: what it waits for, holding it back, finishing.
-#include <filesystem>
 #include "client/admin/upgrade.h"
 #include "client/cli/admin/admin.h"
-#include "client/cli/cluster/local_cluster.h"
+#include "client/local/local_cluster.h"
 
 namespace skua::cli {
 
@@ -14,7 +13,7 @@ struct Word {
 
 // Empty: it is no server of a local cluster.
 std::string restartCommand(const std::string& config, const std::string& server) {
-    const LocalCluster cluster(std::filesystem::path(config).parent_path().string());
+    const auto cluster = local::LocalCluster::of(config);
     if (config.empty() || !cluster.commandOf(server)) return {};
     const std::string dir = cluster.dir() == defaultClusterFolder() ? std::string() : " --dir " + shellQuoted(cluster.dir());
     const std::string start = "skua cluster start " + server + dir;
@@ -59,10 +58,9 @@ void addAdminUpgrade(Commands& all) {
             if (o->hold && o->finish) return usage("use --hold or --finish, not both");
             return withProcess(all.settings, [&](client::Process& process) {
                 const std::string config = process.config().file();
-                if (o->hold || o->finish)
-                    return withClusterKey(process, [&](Client& client, net::Pool&) { return upgrade(client, config, *o); });
-                const Result<> done = process.run(upgrade(process.client(), config, *o));
-                return done ? kFine : fail(done.error());
+                if (!o->hold && !o->finish)
+                    return withClient(process, [&](Client& client) { return upgrade(client, config, *o); });
+                return withClusterKey(process, [&](Client& client, net::Pool&) { return upgrade(client, config, *o); });
             });
         });
     f.note(

@@ -1,25 +1,14 @@
 #include "client/cli/admin/admin.h"
-#include "core/net/security/rights.h"
 
 namespace skua::cli {
 
 namespace {
 
-constexpr const char* kName = "skua admin"; // in the servers' logs
-constexpr u64 kMapNs = 10 * kSecond;        // the process has had a map a moment ago
+constexpr u64 kMapNs = 10 * kSecond; // the process has had a map a moment ago
 
 Task<Result<>> startAndWork(Client& client, net::Pool& pool, const KeyedWork& work) {
     CO_TRY_OK(co_await client.start(kMapNs));
     co_return co_await work(client, pool);
-}
-
-Result<net::Keys> clusterKeyOf(const Config& config) {
-    const std::string path = config.path("cluster_key");
-    const auto keys = path.empty() ? net::needsClusterKey() : net::Keys::load(path);
-    if (keys) return keys;
-    Error why(keys.code());
-    why.detail = path.empty() ? told(keys.error()) : "this needs the cluster's key: " + keys.error().message();
-    return why;
 }
 
 int exitCodeOf(const Result<>& done) {
@@ -29,12 +18,18 @@ int exitCodeOf(const Result<>& done) {
     return done ? kFine : fail(done.error());
 }
 
+// It needs no client's key, which may be revoked or lost.
+int asAdministrator(const Settings& settings, const std::function<Task<Result<>>(client::Process&)>& work) {
+    const auto process = admin::connectAsAdministrator(settings.config, printWarning);
+    return process ? exitCodeOf((*process)->run(work(**process))) : fail(process.error().detail);
+}
+
 } // namespace
 
 int withClusterKey(client::Process& process, const KeyedWork& work) {
-    const auto keys = clusterKeyOf(process.config());
+    const auto keys = admin::clusterKeyOf(process.config());
     if (!keys) return fail(keys.error().detail);
-    net::Pool pool(process.ring(), net::Credentials::server(*keys, kName));
+    net::Pool pool(process.ring(), net::Credentials::server(*keys, admin::kAdministrator));
     client::ClientOptions options = process.client().options;
     options.client = ClientId{randomFromKernel() | 1};
     options.seed = randomFromKernel();
@@ -46,15 +41,12 @@ int withClusterKey(client::Process& process, const KeyedWork& work) {
     return exitCodeOf(done);
 }
 
-int asAdministrator(const Settings& settings, const std::function<Task<Result<>>(client::Process&)>& work) {
-    // Without a cluster, the process says what is missing.
-    if (const auto config = Config::find(settings.config); config && config->registry())
-        if (const auto keys = clusterKeyOf(*config); !keys) return fail(keys.error().detail);
-    return withProcess(settings, [&](client::Process& process) { return exitCodeOf(process.run(work(process))); }, {}, kName);
-}
-
 int withClusterKey(const Settings& settings, const KeyedWork& work) {
     return asAdministrator(settings, [&](client::Process& process) { return work(process.client(), process.pool()); });
+}
+
+int withKeyList(const Settings& settings, const admin::KeyTask& work) {
+    return asAdministrator(settings, [&](client::Process& process) { return admin::workOnKeys(process, work); });
 }
 
 Flags& addKeyed(Commands& all, const std::string& name, const std::string& help, const std::string& example, KeyedWork work) {

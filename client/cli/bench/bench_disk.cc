@@ -1,7 +1,5 @@
 // bench disk: what the disk itself can do, by skua-blocks.
-#include <unistd.h>
 #include "client/cli/all.h"
-#include "client/cli/cluster/local_cluster.h"
 
 namespace skua::cli {
 
@@ -16,16 +14,10 @@ void addBenchDisk(Commands& all) {
     auto o = std::make_shared<Options>();
     Flags& f =
         all.add("bench disk", "Measures the disk under a folder, with io_uring and O_DIRECT", "skua bench disk /data", [o] {
-            auto program = findProgram("skua-blocks");
-            if (!program) return fail(program.error());
-            const std::string mib = std::to_string(o->mib), depth = std::to_string(o->depth),
-                              seconds = std::to_string(o->seconds);
-            std::vector<const char*> words{"skua-blocks", "bench", o->path.c_str(), "--mib", mib.c_str()};
-            words.insert(words.end(), {"--depth", depth.c_str(), "--seconds", seconds.c_str()});
-            if (o->json) words.push_back("--json");
-            words.push_back(nullptr);
-            execv(program->c_str(), const_cast<char* const*>(words.data()));
-            return fail(*program + " cannot be run");
+            std::vector<std::string> command{"skua-blocks", "bench", o->path, "--mib", std::to_string(o->mib)};
+            command.insert(command.end(), {"--depth", std::to_string(o->depth), "--seconds", std::to_string(o->seconds)});
+            if (o->json) command.push_back("--json");
+            return execProgram(command);
         });
     f.positional("DIR", o->path, "A folder on the disk; the test file in it is removed afterwards");
     f.option("--mib", o->mib, kInMib, "Size of the test file, MiB");

@@ -1,12 +1,11 @@
 // bench io: how fast this client writes and reads, compared with a raw disk.
 #include "client/cli/bench/bench_io.h"
 
-#include <cstdio>
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
-#include "client/cli/cluster/local_cluster.h"
+#include "client/host/programs.h"
 
 namespace skua::cli {
 
@@ -21,18 +20,11 @@ Result<nlohmann::json> rawDisk(const IoFlags& flags, const Config& config) {
         (::access(local.c_str(), W_OK) != 0 || std::filesystem::space(local, absent).available >> 20 < 2 * mib))
         return nlohmann::json();
     const std::string& folder = flags.disk.empty() ? local : flags.disk;
-    TRY(const std::string program, findProgram("skua-blocks"));
-    const auto word = [](const std::string& text) {
-        std::string quoted = "'";
-        for (const char c : text) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
-        return quoted + "'";
-    };
-    const std::string command = fmt::format("{} bench --json --mib {} --depth {} --seconds {} {}", word(program), mib,
-                                            flags.streams, flags.seconds, word(folder));
-    std::FILE* const output = popen(command.c_str(), "r");
-    if (!output) return kernelError(-errno, program);
-    nlohmann::json raw = nlohmann::json::parse(output, nullptr, false);
-    pclose(output);
+    TRY(const std::string program, host::findProgram("skua-blocks"));
+    host::Command command{program, "bench", "--json", "--mib", std::to_string(mib), "--depth", std::to_string(flags.streams)};
+    command.insert(command.end(), {"--seconds", fmt::to_string(flags.seconds), folder});
+    TRY(const host::Finished finished, host::runProgram(command, {.captured = 1}));
+    nlohmann::json raw = nlohmann::json::parse(finished.captured, nullptr, false);
     if (!raw.contains("workloads")) return Error(Code::Invalid, fmt::format("the disk under {} could not be measured", folder));
     return raw;
 }
@@ -86,7 +78,7 @@ void printIoTable(std::vector<IoResult>& results, const IoFlags& flags, bool com
     if (flags.stages) std::ranges::for_each(results, printStages);
 }
 
-Result<> benchIo(client::Process& process, const IoFlags& flags) {
+Result<int> benchIo(client::Process& process, const IoFlags& flags) {
     // A wrong path is reported before the measurement, and an old picture stays until there is a new one.
     if (!flags.plot.empty() && !std::ofstream(flags.plot, std::ios::app)) return kernelError(-errno, flags.plot);
     TRY(const nlohmann::json raw, rawDisk(flags, process.config()));
@@ -99,7 +91,7 @@ Result<> benchIo(client::Process& process, const IoFlags& flags) {
     else printIoTable(results, flags, !raw.is_null());
     if (!flags.plot.empty() && !(std::ofstream(flags.plot) << plotIoResults(results, flags) << std::flush))
         return kernelError(-errno, flags.plot);
-    return Ok{};
+    return kFine;
 }
 
 } // namespace
@@ -122,10 +114,7 @@ void addBenchIo(Commands& all) {
             auto path = remotePath(o->path);
             if (!path) return usage("--path: " + path.error().detail);
             o->path = *path;
-            return withProcess(all.settings, [&](client::Process& process) {
-                const auto done = benchIo(process, *o);
-                return done ? kFine : fail(done.error());
-            });
+            return withProcess(all.settings, [&](client::Process& process) { return benchIo(process, *o); });
         });
     f.option("--mib,--size-mib", o->mib, kInMib, "How much to write and read in each round, MiB");
     f.option("--streams", o->streams, "Number of files at the same time");

@@ -1,5 +1,5 @@
 // bench meta: how many operations on names a second, and how long each takes.
-#include <cstdio>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include "client/cli/all.h"
 #include "client/cli/bench/bench_common.h"
@@ -16,7 +16,6 @@ struct MetaFlags {
     double seconds = 3;
     u64 count = 0; // 0: by time
     u32 dirs = 1;
-    const Flags* given = nullptr;
     bool keep = false, json = false;
 };
 
@@ -110,12 +109,9 @@ Task<Result<>> measure(Run& run) {
                               {"max_us", run.latencies.percentile(1)}};
         print(out);
     } else if (run.result) {
-        char line[200];
-        std::snprintf(line, sizeof line,
-                      "%s, %u in flight: %.0f/s; median %.0f us, 95%% %.0f us, 99%% %.0f us, longest %.0f us\n",
-                      run.flags.op.c_str(), run.flags.in_flight, rate, run.latencies.percentile(0.5),
-                      run.latencies.percentile(0.95), run.latencies.percentile(0.99), run.latencies.percentile(1));
-        print(line);
+        print(fmt::format("{}, {} in flight: {:.0f}/s; median {:.0f} us, 95% {:.0f} us, 99% {:.0f} us, longest {:.0f} us\n",
+                          run.flags.op, run.flags.in_flight, rate, run.latencies.percentile(0.5), run.latencies.percentile(0.95),
+                          run.latencies.percentile(0.99), run.latencies.percentile(1)));
     }
     co_return run.result;
 }
@@ -141,11 +137,10 @@ void addBenchMeta(Commands& all) {
             if (o->in_flight < 1 || o->in_flight > 1024) return usage("--in-flight takes 1 to 1024");
             if (o->dirs < 1 || o->dirs > 65'536) return usage("--dirs takes 1 to 65536");
             if (o->size > 1u << 20) return usage("--size takes at most 1 MiB");
-            if (o->given->given("--size") && o->op != "create") return usage("--size is only for --op create");
-            if (o->given->given("--seconds") && o->count > 0) return usage("use --seconds or --count, not both");
+            if (all.chosen().given("--size") && o->op != "create") return usage("--size is only for --op create");
+            if (all.chosen().given("--seconds") && o->count > 0) return usage("use --seconds or --count, not both");
             return withClientCode(all.settings, [&](Client& client) { return benchMeta(client, *o); });
         });
-    o->given = &f;
     f.option("--op", o->op, "Operation: create, mkdir, stat, rename or unlink");
     f.option("--in-flight", o->in_flight, "Number of operations at the same time");
     f.option("--size", o->size, kInBytes, "Size of created files, bytes");

@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <fstream>
 #include <nlohmann/json.hpp>
-#include "client/cli/cluster/mounts.h"
 #include "client/cli/command.h"
+#include "client/local/mounts.h"
 
 namespace skua::cli {
 
@@ -28,16 +28,16 @@ Job::Job(const std::string& config, std::string title, bool json)
       title_(std::move(title)),
       name_(jobName(config_ + "\n" + title_)),
       json_(json),
-      keeper_(keeperOf(config_).path("jobs")) {}
+      keeper_(local::keeperOf(config_).path("jobs")) {}
 
 int Job::start(const std::vector<std::string>& arguments) {
     if (const auto made = keeper_.makeOwnFolders(); !made) return fail(made.error());
-    const auto lock = FileLock::take(keeper_.path("LOCK"), kJobWaitMs);
+    const auto lock = local::FileLock::take(keeper_.path("LOCK"), kJobWaitMs);
     if (!lock) return fail(lock.error());
     if (!keeper_.gone(name_))
         return fail(fmt::format("{} already runs in the background; --status shows it, and --stop ends it", title_));
     std::error_code error;
-    LocalProcess process{name_, {std::filesystem::read_symlink("/proc/self/exe", error).string()}};
+    local::LocalProcess process{name_, {std::filesystem::read_symlink("/proc/self/exe", error).string()}};
     if (error) return fail(fmt::format("the program cannot find its own file: {}", error.message()));
     if (!config_.empty()) process.command.insert(process.command.end(), {"--config", config_});
     process.command.insert(process.command.end(), arguments.begin(), arguments.end());

@@ -1,9 +1,9 @@
 // Job: a `skua` command that runs in the background on this machine, with its output in a log. It survives the end of the
-// terminal, but not a reboot. Its files are in the folder `jobs`, beside those of mounts (mounts.h). Looking at a job and
-// stopping it need no running cluster. The functions that return an int print their result, and return the exit code.
+// terminal, but not a reboot. Its files are in the folder `jobs`, beside those of mounts (client/local/mounts.h). Looking at a
+// job and stopping it need no running cluster. The functions that return an int print their result, and return the exit code.
 #pragma once
 
-#include "client/cli/cluster/local_cluster.h"
+#include "client/local/local_cluster.h"
 
 namespace skua::cli {
 
@@ -22,7 +22,7 @@ private:
     std::string state() const;
     const std::string config_, title_, name_;
     const bool json_;
-    LocalCluster keeper_;
+    local::LocalCluster keeper_;
 };
 
 } // namespace skua::cli

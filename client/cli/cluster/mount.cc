@@ -1,8 +1,7 @@
 // mount and umount: skua-fuse, detached.
-#include <unistd.h>
 #include <filesystem>
 #include "client/cli/all.h"
-#include "client/cli/cluster/mounts.h"
+#include "client/local/mounts.h"
 #include "client/mounts/remount.h"
 #include "core/base/config.h"
 #include "core/net/monitoring/monitor.h"
@@ -13,13 +12,9 @@ namespace {
 
 // skua-fuse does it, because it knows the options.
 int remountHere(const std::string& point, const std::vector<std::string>& options) {
-    const auto program = findProgram("skua-fuse");
-    if (!program) return fail(program.error());
-    std::vector<const char*> words{"skua-fuse", point.c_str()};
-    for (const std::string& list : options) words.insert(words.end(), {"-o", list.c_str()});
-    words.push_back(nullptr);
-    ::execv(program->c_str(), const_cast<char* const*>(words.data()));
-    return fail(*program + " cannot be run");
+    host::Command command{"skua-fuse", point};
+    for (const std::string& list : options) command.insert(command.end(), {"-o", list});
+    return execProgram(command);
 }
 
 int mountHere(const Settings& settings, const std::string& point, const std::vector<std::string>& options) {
@@ -31,8 +26,8 @@ int mountHere(const Settings& settings, const std::string& point, const std::vec
     bool remounts = false;
     for (const client::MountWord& word : client::mountWords(options))
         if (const auto on = word.switchedOn(); word.name == "remount") remounts = !on || *on;
-    if (remounts) return remountHere(absolutePoint(point), options);
-    auto done = mountNow(std::filesystem::absolute(config->file(), ec).string(), point, options);
+    if (remounts) return remountHere(local::absolutePoint(point), options);
+    auto done = local::mountNow({std::filesystem::absolute(config->file(), ec), point, options}, printWarning);
     return done ? kFine : fail(done.error().detail);
 }
 
@@ -54,8 +49,7 @@ void addMount(Commands& all) {
     mount.option("--monitor", m->monitor, net::kMonitorHelp);
     auto u = std::make_shared<Options>();
     Flags& umount = all.add("umount", "Unmounts the file system after all changes are stored", "skua umount ~/skua", [&all, u] {
-        if (!all.settings.config.empty()) ::setenv("SKUA_CONFIG", all.settings.config.c_str(), 1);
-        auto done = unmountNow(u->point, u->force);
+        auto done = local::unmountNow(all.settings.config, u->point, u->force);
         if (done && *done == client::Unmounted::kUnconfirmed)
             (void)fail(u->point + " is unmounted, but its driver could not be asked whether all changes are committed");
         if (done && *done == client::Unmounted::kStillServes)

@@ -1,7 +1,7 @@
 // df: what there is room for.
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/admin/status/repairs.h"
+#include "client/admin/repairs.h"
 #include "client/cli/all.h"
 #include "client/cli/status/status_text.h"
 #include "client/tree/policy.h"
@@ -35,53 +35,51 @@ std::string sizesRow(const std::string& name, u64 size, u64 used, u64 free) {
     return fmt::format("{:<22} {:>12} {:>12} {:>12}", name, humanBytes(size), humanBytes(used), humanBytes(free));
 }
 
-Task<int> df(Client& client, std::string path, bool as_json) {
-    const auto limits = co_await limitsAt(client, path);
-    if (!limits) co_return fail(limits.error());
-    const std::optional<client::FullSpan> span = limits->span;
-    auto s = co_await client::askSpace(client, span);
-    if (!s) co_return fail(s.error());
+Task<Result<>> df(Client& client, std::string path, bool as_json) {
+    CO_TRY(const DirectoryLimits limits, co_await limitsAt(client, path));
+    const std::optional<client::FullSpan> span = limits.span;
+    CO_TRY(client::FsSpace s, co_await client::askSpace(client, span));
     // As in `skua status`, a dead disk no longer counts once repair has replaced its blocks.
     registry::ClusterMap map = client.cluster.map();
     if (const auto leaving = admin::disksToEmpty(map); !leaving.empty()) {
         const admin::RepairReport repairs = co_await admin::askRepairs(client, leaving);
-        s->disks -= static_cast<u32>(admin::forgetLost(map, repairs, client.cluster).size());
+        s.disks -= static_cast<u32>(admin::forgetLost(map, repairs, client.cluster).size());
     }
     const client::WaitingSpace waiting = co_await client::askWaitingSpace(client);
-    nlohmann::json out = {{"capacity", s->capacity},
-                          {"used", s->used},
-                          {"free", s->free},
-                          {"capacity_logical", s->capacity_logical},
-                          {"free_logical", s->free_logical},
-                          {"inodes", s->inodes},
-                          {"files", s->files},
-                          {"directories", s->directories},
-                          {"bytes", s->bytes},
-                          {"past_bytes", s->past_bytes},
-                          {"disks", s->disks},
-                          {"disks_up", s->disks_up},
-                          {"disks_full", s->disks_full}};
+    nlohmann::json out = {{"capacity", s.capacity},
+                          {"used", s.used},
+                          {"free", s.free},
+                          {"capacity_logical", s.capacity_logical},
+                          {"free_logical", s.free_logical},
+                          {"inodes", s.inodes},
+                          {"files", s.files},
+                          {"directories", s.directories},
+                          {"bytes", s.bytes},
+                          {"past_bytes", s.past_bytes},
+                          {"disks", s.disks},
+                          {"disks_up", s.disks_up},
+                          {"disks_full", s.disks_full}};
     const Geometry& scheme = span->geometry;
     out["scheme"] = {{"data", scheme.data}, {"parity", scheme.parity}};
-    const u64 quota = limits->quota.bytes_most, used = limits->quota.bytes;
-    const u64 left = std::min(s->free_logical, quota - std::min(quota, used));
+    const u64 quota = limits.quota.bytes_most, used = limits.quota.bytes;
+    const u64 left = std::min(s.free_logical, quota - std::min(quota, used));
     if (quota) out["quota"] = {{"bytes", quota}, {"used_bytes", used}, {"free_bytes", left}};
-    admin::addWaitingSpace(out, *s, waiting);
+    admin::addWaitingSpace(out, s, waiting);
     if (as_json) {
         print(out);
-        co_return kFine;
+        co_return Ok{};
     }
-    const double part = s->capacity ? 100.0 * static_cast<double>(s->used) / static_cast<double>(s->capacity) : 0;
+    const double part = s.capacity ? 100.0 * static_cast<double>(s.used) / static_cast<double>(s.capacity) : 0;
     print(fmt::format("{:<22} {:>12} {:>12} {:>12} {:>5}\n", "", "size", "used", "free", "use"));
-    print(sizesRow("raw, all disks", s->capacity, s->used, s->free) + fmt::format(" {:4.0f}%\n", part));
+    print(sizesRow("raw, all disks", s.capacity, s.used, s.free) + fmt::format(" {:4.0f}%\n", part));
     const std::string files = fmt::format("files (scheme {}+{})", scheme.data, scheme.parity);
-    print(sizesRow(files, s->capacity_logical, s->bytes, s->free_logical) + "\n");
+    print(sizesRow(files, s.capacity_logical, s.bytes, s.free_logical) + "\n");
     if (quota) print(sizesRow("quota", quota, used, left) + "\n");
-    print(fmt::format("{} files, {} director{}, {} in past versions, {} of {} disks up{}\n", s->files, s->directories,
-                      s->directories == 1 ? "y" : "ies", humanBytes(s->past_bytes), s->disks_up, s->disks,
-                      s->disks_full ? fmt::format(", {} full", s->disks_full) : ""));
+    print(fmt::format("{} files, {} director{}, {} in past versions, {} of {} disks up{}\n", s.files, s.directories,
+                      s.directories == 1 ? "y" : "ies", humanBytes(s.past_bytes), s.disks_up, s.disks,
+                      s.disks_full ? fmt::format(", {} full", s.disks_full) : ""));
     print(waitingSpaceText(out));
-    co_return kFine;
+    co_return Ok{};
 }
 
 } // namespace
@@ -89,9 +87,7 @@ Task<int> df(Client& client, std::string path, bool as_json) {
 void addDf(Commands& all) {
     auto o = std::make_shared<DfFlags>();
     Flags& f = all.add("df", "Shows used and free space", "skua df /photos", [&all, o] {
-        const auto path = remotePath(o->path);
-        if (!path) return usage(path.error().detail);
-        return withClientCode(all.settings, [&](Client& client) { return df(client, *path, o->json); });
+        return forPath(all.settings, o->path, [&](FileSystem& fs, std::string path) { return df(fs.client(), path, o->json); });
     });
     f.positional("DIR", o->path, "Directory in SkuaFS whose scheme and quota decide what fits (default: /)", false);
     f.flag("--json", o->json, "Print JSON");

@@ -21,17 +21,14 @@ void addLn(Commands& all) {
         bool symbolic = false;
     };
     auto o = std::make_shared<Options>();
-    Flags& f = all.add("ln", "Gives a file another name, or makes a symbolic link", "skua ln -s 2026 /photos/newest", [&all, o] {
-        auto path = remotePath(o->path);
-        if (!path) return usage(path.error().detail);
-        std::string target = o->target;
-        if (!o->symbolic || isRemote(target)) {
-            auto existing = remotePath(target);
-            if (!existing) return usage(existing.error().detail);
-            target = *existing;
-        }
-        return forPath(all.settings, *path, [&](FileSystem& fs, std::string at) { return ln(fs, target, at, o->symbolic); });
-    });
+    Flags& f = all.add("ln", "Gives a file another name, or makes a symbolic link", "skua ln -s 2026 /photos/newest",
+                       [&all, o]() -> Result<int> {
+                           TRY(const auto path, remotePath(o->path));
+                           std::string target = o->target;
+                           if (!o->symbolic || isRemote(target)) { TRY(target, remotePath(target)); }
+                           return forPath(all.settings, path,
+                                          [&](FileSystem& fs, std::string at) { return ln(fs, target, at, o->symbolic); });
+                       });
     f.positional("TARGET", o->target, "The existing file, or the text of a symbolic link");
     f.positional("PATH", o->path, "New path in SkuaFS");
     f.flag("-s,--symbolic", o->symbolic, "Make a symbolic link to TARGET, which is stored as written");

@@ -40,7 +40,7 @@ public:
         for (bool again = true; again;) {
             const u64 begun = clock_.now().value;
             done = co_await round();
-            if (!done && done.code() == Code::Conflict) fail(done.error().detail);
+            if (done.code() == Code::Conflict) fail(done.error().detail);
             else if (!done) fail(done.error());
             trouble_ = done ? "" : told(done.error());
             failures_ += done ? 0 : 1;
@@ -85,8 +85,8 @@ private:
         } else {
             if (!round->overwritten.empty()) print("the target's earlier state is in its snapshot " + round->overwritten + "\n");
             if (round->mended > 0) print(fmt::format("{} files had wrong bytes, and were copied again\n", round->mended));
-            print(fmt::format("{}: copied {} of {} file{} in {:.1f} s\n", round->snapshot.name, humanBytes(bytes), progress.files,
-                              progress.files == 1 ? "" : "s", progress.seconds()));
+            print(fmt::format("{}: copied {} of {} in {:.1f} s\n", round->snapshot.name, humanBytes(bytes),
+                              admin::counted(progress.files, "file"), progress.seconds()));
         }
         flushOutput();
         co_return Ok{};
@@ -180,10 +180,8 @@ int mirror(Commands& all, const MirrorFlags& o) {
         return usage("write `skua mirror VOLUME --to CONFIG:VOLUME`, or `skua mirror promote VOLUME`");
     if (o.options.keep == 0 || o.options.keep > client::kMostScheduled) return usage("--keep takes a number from 1 to 200");
     const std::string config = isRemote(o.to) ? "" : o.to.substr(0, colon);
-    return withProcess(all.settings, [&](client::Process& source) {
-        const Result<int> code = mirrorFrom(source, o, config, o.to.substr(colon + 1));
-        return code ? *code : fail(code.error());
-    });
+    return withProcess(all.settings,
+                       [&](client::Process& source) { return mirrorFrom(source, o, config, o.to.substr(colon + 1)); });
 }
 
 } // namespace

@@ -18,17 +18,14 @@ void addMkdir(Commands& all) {
         std::vector<std::string> paths;
         bool parents = false;
         std::string mode;
-        const Flags* given = nullptr;
     };
     auto o = std::make_shared<Options>();
-    Flags& f = all.add("mkdir", "Makes directories", "skua mkdir -p /photos/2026/11", [&all, o] {
-        const auto mode = givenMode(*o->given, o->mode);
-        if (!mode) return usage(mode.error().detail);
+    Flags& f = all.add("mkdir", "Makes directories", "skua mkdir -p /photos/2026/11", [&all, o]() -> Result<int> {
+        TRY(const auto mode, givenMode(all.chosen(), o->mode));
         return forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
-            return mkdir(fs, std::move(path), ourCreator(*mode), o->parents);
+            return mkdir(fs, std::move(path), ourCreator(mode), o->parents);
         });
     });
-    o->given = &f;
     f.positional("PATH", o->paths, "Paths in SkuaFS");
     f.flag("-p,--parents", o->parents, "Also make missing parents; existing directories are no error");
     f.option("-m,--mode", o->mode,

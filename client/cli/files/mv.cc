@@ -7,7 +7,7 @@ namespace {
 
 struct MvFlags {
     std::vector<std::string> paths;
-    bool no_replace = false, exchange = false;
+    client::RenameFlags how;
 };
 
 Task<int> mv(Client& client, std::vector<std::string> sources, std::string target, client::RenameFlags flags) {
@@ -29,26 +29,22 @@ Task<int> mv(Client& client, std::vector<std::string> sources, std::string targe
 
 void addMv(Commands& all) {
     auto o = std::make_shared<MvFlags>();
-    Flags& f = all.add("mv", "Renames and moves files and directories", "skua mv /new.tmp /new", [&all, o] {
+    Flags& f = all.add("mv", "Renames and moves files and directories", "skua mv /new.tmp /new", [&all, o]() -> Result<int> {
         std::vector<std::string> paths;
         for (const auto& text : o->paths) {
-            auto path = remotePath(text);
-            if (!path) return usage(path.error().detail);
-            while (path->size() > 1 && path->back() == '/') path->pop_back();
-            paths.push_back(*path);
+            TRY(std::string path, remotePath(text));
+            while (path.size() > 1 && path.back() == '/') path.pop_back();
+            paths.push_back(path);
         }
         if (paths.size() < 2) return usage("the destination is missing; write skua mv SOURCE... DEST");
-        if (o->no_replace && o->exchange) return usage("--exchange needs both names to exist; leave out --no-replace");
+        if (o->how.no_replace && o->how.exchange) return usage("--exchange needs both names to exist; leave out --no-replace");
         const std::string target = paths.back();
         paths.pop_back();
-        client::RenameFlags flags;
-        flags.no_replace = o->no_replace;
-        flags.exchange = o->exchange;
-        return withClientCode(all.settings, [&](Client& client) { return mv(client, paths, target, flags); });
+        return withClientCode(all.settings, [&](Client& client) { return mv(client, paths, target, o->how); });
     });
     f.positional("SOURCE... DEST", o->paths, "Paths in SkuaFS. If DEST is a directory, files are moved into it");
-    f.flag("-n,--no-replace", o->no_replace, "Fail if the new name exists");
-    f.flag("--exchange", o->exchange, "Swap the names of two files or directories");
+    f.flag("-n,--no-replace", o->how.no_replace, "Fail if the new name exists");
+    f.flag("--exchange", o->how.exchange, "Swap the names of two files or directories");
 }
 
 } // namespace skua::cli

@@ -120,9 +120,8 @@ Result<std::string> apply(Policy& policy, const std::string& setting) {
         return Error(Code::Invalid, "\"" + key + "\" is unknown" + (hint.empty() ? "; use" : hint + " Use") +
                                         " scheme, cell, span, inline, retention, commit, class, quota or quota_entries");
     }
-    const auto understood = setValue(policy, key, setting.substr(equals + 1));
-    if (!understood) return Error(Code::Invalid, key + ": " + understood.error().detail);
-    return key + "=" + *understood;
+    TRY(const std::string understood, ofOption(key, setValue(policy, key, setting.substr(equals + 1))));
+    return key + "=" + understood;
 }
 
 nlohmann::json json(const Policy& p) {
@@ -259,6 +258,19 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     co_return Ok{};
 }
 
+Result<int> runSet(const Settings& settings, const PolicyFlags& o) {
+    TRY(const std::string path, remotePath(o.path));
+    Policy check;
+    for (const auto& one : o.settings) TRY_OK(apply(check, one));
+    const auto change = [&](Client& client) { return set(client, path, o.settings, o.json, o.force); };
+    // The root's policy is that of the whole cluster. For a confined key, / is only its volume.
+    const bool top = (std::filesystem::path("/") / path).lexically_normal() == "/";
+    return withProcess(settings, [&](client::Process& process) {
+        if (!top || process.client().metadata.root() != kRoot) return withClient(process, change);
+        return withClusterKey(process, [&](Client& client, net::Pool&) { return change(client); });
+    });
+}
+
 } // namespace
 
 void addPolicy(Commands& all) {
@@ -268,22 +280,9 @@ void addPolicy(Commands& all) {
     });
     g.positional("DIR", o->path, "Directory in SkuaFS");
     g.flag("--json", o->json, "Print JSON");
-    Flags& s = all.add("policy set", "Changes how new files in a directory are stored",
-                       "skua policy set /photos scheme=64K:1+2,4+2 retention=30d", [&all, o] {
-                           auto path = remotePath(o->path);
-                           if (!path) return usage(path.error().detail);
-                           Policy check;
-                           for (const auto& one : o->settings)
-                               if (auto fine = apply(check, one); !fine) return usage(fine.error().detail);
-                           const auto change = [&](Client& client) { return set(client, *path, o->settings, o->json, o->force); };
-                           // The root's policy is that of the whole cluster. For a confined key, / is only its volume.
-                           if ((std::filesystem::path("/") / *path).lexically_normal() != "/")
-                               return withClient(all.settings, change);
-                           return withProcess(all.settings, [&](client::Process& process) {
-                               if (process.client().metadata.root() != kRoot) return withClient(process, change);
-                               return withClusterKey(process, [&](Client& client, net::Pool&) { return change(client); });
-                           });
-                       });
+    Flags& s =
+        all.add("policy set", "Changes how new files in a directory are stored",
+                "skua policy set /photos scheme=64K:1+2,4+2 retention=30d", [&all, o] { return runSet(all.settings, *o); });
     s.positional("DIR", o->path, "Directory in SkuaFS");
     s.positional("KEY=VALUE", o->settings,
                  "scheme, cell, span, inline, retention, commit, class, quota (bytes), quota_entries; an empty value inherits it "

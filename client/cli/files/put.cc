@@ -11,7 +11,6 @@ namespace {
 struct PutFlags {
     std::string path, mode;
     bool json = false, no_replace = false;
-    const Flags* given = nullptr;
 };
 
 Task<int> put(client::Process& process, PutFlags flags, std::optional<u32> mode) {
@@ -35,13 +34,11 @@ Task<int> put(client::Process& process, PutFlags flags, std::optional<u32> mode)
 void addPut(Commands& all) {
     auto o = std::make_shared<PutFlags>();
     Flags& f = all.add("put", "Writes standard input to a file, which appears when it is complete",
-                       "tar c src | skua put /backup/src.tar", [&all, o] {
-                           const auto mode = givenMode(*o->given, o->mode);
-                           if (!mode) return usage(mode.error().detail);
+                       "tar c src | skua put /backup/src.tar", [&all, o]() -> Result<int> {
+                           TRY(const auto mode, givenMode(all.chosen(), o->mode));
                            return withProcess(all.settings,
-                                              [&](client::Process& process) { return process.run(put(process, *o, *mode)); });
+                                              [&](client::Process& process) { return process.run(put(process, *o, mode)); });
                        });
-    o->given = &f;
     f.positional("PATH", o->path, "Path in SkuaFS");
     f.option("--mode", o->mode,
              "Permissions as an octal number (default: those of the replaced file, or as the directory's default ACL says, or "

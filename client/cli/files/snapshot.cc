@@ -29,11 +29,10 @@ Task<Result<>> inVolume(Client& client, std::string path, SnapshotOptions o, Vol
     co_return co_await work(client, volume, o);
 }
 
-int withVolume(Commands& all, const SnapshotOptions& o, const VolumeWork& work) {
-    const auto path = clusterPath(o.volume);
-    if (!path) return usage(path.error().detail);
-    if (const auto used = useClusterOf(*path, all.settings); !used) return fail(used.error());
-    return withClient(all.settings, [&](Client& client) { return inVolume(client, path->path, o, work); });
+Result<int> withVolume(Commands& all, const SnapshotOptions& o, const VolumeWork& work) {
+    TRY(const ClusterPath path, clusterPath(o.volume));
+    if (const auto used = useClusterOf(path, all.settings); !used) return fail(used.error());
+    return withClient(all.settings, [&](Client& client) { return inVolume(client, path.path, o, work); });
 }
 
 std::string pathOf(const VolumeRef& volume, const std::string& name) {
@@ -150,9 +149,7 @@ Result<client::ScheduleChange> scheduleOf(const SnapshotOptions& o) {
     if (o.none || !o.words.empty()) change.series.emplace();
     for (const std::string& word : o.words) { TRY(change.series->emplace_back(), seriesOf(word)); }
     if (o.limit.empty()) return change;
-    const auto limit = o.limit == "none" ? Result<u64>(u64{0}) : parseBytes(o.limit);
-    if (!limit) return Error(Code::Invalid, "--limit: " + limit.error().detail);
-    change.limit = *limit;
+    TRY(change.limit, ofOption("--limit", parseBytes(o.limit == "none" ? "0" : o.limit)));
     return change;
 }
 
@@ -180,10 +177,11 @@ void addSnapshot(Commands& all) {
     auto o = std::make_shared<SnapshotOptions>();
     const auto add = [&](const std::string& verb, const std::string& help, const std::string& example,
                          const VolumeWork& work) -> Flags& {
-        Flags& f = all.add("snapshot " + verb, help, "skua snapshot " + verb + " /lab" + example, [&all, o, verb, work] {
-            if (const auto change = scheduleOf(*o); verb == "schedule" && !change) return usage(change.error().detail);
-            return withVolume(all, *o, work);
-        });
+        Flags& f = all.add("snapshot " + verb, help, "skua snapshot " + verb + " /lab" + example,
+                           [&all, o, verb, work]() -> Result<int> {
+                               if (verb == "schedule") TRY_OK(scheduleOf(*o));
+                               return withVolume(all, *o, work);
+                           });
         f.positional("VOLUME", o->volume, "A volume, or /");
         if (verb != "delete" && verb != "restore") f.flag("--json", o->json, "Print JSON");
         return f;

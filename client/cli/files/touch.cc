@@ -32,12 +32,11 @@ void addTouch(Commands& all) {
         std::vector<std::string> paths;
         bool no_create = false;
         std::string size, date;
-        const Flags* given = nullptr;
     };
     auto o = std::make_shared<Options>();
     Flags& f = all.add("touch", "Sets times of files; makes missing files", "skua touch -d 2026-11-22 /flag", [&all, o] {
         std::optional<Wall> when;
-        if (o->given->given("--date")) {
+        if (all.chosen().given("--date")) {
             auto parsed = parseTime(o->date);
             if (!parsed) return usage("--date: " + parsed.error().detail);
             when = *parsed;
@@ -46,7 +45,6 @@ void addTouch(Commands& all) {
             return touch(fs, std::move(path), o->no_create, std::nullopt, when);
         });
     });
-    o->given = &f;
     f.positional("PATH", o->paths, "Paths in SkuaFS");
     f.flag("-c,--no-create", o->no_create, "Do not make missing files");
     f.option("-d,--date", o->date, "Time to set (default: now): @SECONDS, 2026-11-22, 2026-11-22T13:05:07Z");

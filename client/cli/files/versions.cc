@@ -82,14 +82,13 @@ void addVersions(Commands& all) {
         bool json = false, recursive = false;
     };
     auto o = std::make_shared<Options>();
-    Flags& f =
-        all.add("versions", "Lists past versions of a file or directory, newest first", "skua versions /report.txt", [&all, o] {
-            auto path = clusterPath(o->path);
-            if (!path) return usage(path.error().detail);
-            if (auto chosen = useClusterOf(*path, all.settings); !chosen) return fail(chosen.error().detail);
-            const auto list = o->recursive ? removedBelow : versions;
-            return withClient(all.settings, [&](Client& client) { return list(client, path->path, o->json); });
-        });
+    Flags& f = all.add("versions", "Lists past versions of a file or directory, newest first", "skua versions /report.txt",
+                       [&all, o]() -> Result<int> {
+                           TRY(const auto path, clusterPath(o->path));
+                           if (auto chosen = useClusterOf(path, all.settings); !chosen) return fail(chosen.error().detail);
+                           const auto list = o->recursive ? removedBelow : versions;
+                           return withClient(all.settings, [&](Client& client) { return list(client, path.path, o->json); });
+                       });
     f.positional("PATH", o->path, "Path in SkuaFS or on a mount, also one that was removed");
     f.flag("-r,--recursive", o->recursive,
            "List the removed names below this directory, with the time and program of each removal");

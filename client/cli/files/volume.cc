@@ -13,21 +13,14 @@ namespace {
 struct VolumeOptions {
     std::string path, owner, mode, quota, entries;
     bool json = false;
-    const Flags* given = nullptr;
 };
 
-Result<u64> limitOf(const VolumeOptions& o, const std::string& option, const Result<u64>& parsed) {
-    if (!o.given->given(option)) return u64{0};
-    if (!parsed) return Error(Code::Invalid, option + ": " + parsed.error().detail);
-    return parsed;
-}
-
-Result<client::NewVolume> wishOf(const VolumeOptions& o) {
-    TRY(const std::optional<u32> mode, givenMode(*o.given, o.mode));
+Result<client::NewVolume> wishOf(const VolumeOptions& o, const Flags& flags) {
+    TRY(const std::optional<u32> mode, givenMode(flags, o.mode));
     client::NewVolume wish{mode.value_or(0755), ourOwner(), {}};
-    if (o.given->given("--owner")) { TRY(wish.owner, ownerOf(o.owner)); }
-    TRY(wish.quota.bytes, limitOf(o, "--quota", parseBytes(o.quota)));
-    TRY(wish.quota.inodes, limitOf(o, "--quota-entries", parseLargeCount(o.entries)));
+    if (flags.given("--owner")) { TRY(wish.owner, ownerOf(o.owner)); }
+    if (flags.given("--quota")) { TRY(wish.quota.bytes, ofOption("--quota", parseBytes(o.quota))); }
+    if (flags.given("--quota-entries")) { TRY(wish.quota.inodes, ofOption("--quota-entries", parseLargeCount(o.entries))); }
     return wish;
 }
 
@@ -67,15 +60,13 @@ Task<Result<>> printVolumes(Client& client, bool as_json) {
 
 void addVolume(Commands& all) {
     auto o = std::make_shared<VolumeOptions>();
-    const auto create = [&all, o] {
-        const auto wish = wishOf(*o);
-        const auto path = remotePath(o->path);
-        if (!wish || !path) return usage(wish ? path.error().detail : wish.error().detail);
-        return withClient(all.settings, [&](Client& client) { return createVolume(client, *path, *wish); });
+    const auto create = [&all, o]() -> Result<int> {
+        TRY(const client::NewVolume wish, wishOf(*o, all.chosen()));
+        return forPath(all.settings, o->path,
+                       [&](FileSystem& fs, std::string path) { return createVolume(fs.client(), path, wish); });
     };
     Flags& f = all.add("volume create", "Makes a volume: a new directory to which keys can be confined",
                        "skua volume create /lab --owner 1000:1000 --quota 10T", create);
-    o->given = &f;
     f.positional("PATH", o->path, "A new directory outside of other volumes");
     f.option("--owner", o->owner, "USER:GROUP of that directory (default: you)");
     f.option("-m,--mode", o->mode, "Its permissions as an octal number (default: 755)");

@@ -56,13 +56,12 @@ void addXattr(Commands& all) {
     auto o = std::make_shared<XattrFlags>();
     auto add = [&](const std::string& name, const std::string& help, const std::string& example,
                    Task<Result<>> (*work)(FileSystem&, std::string, const XattrFlags&)) -> Flags& {
-        Flags& f = all.add(name, help, example, [&all, o, work] {
-            auto path = remotePath(o->path);
-            if (!path) return usage(path.error().detail);
+        Flags& f = all.add(name, help, example, [&all, o, work]() -> Result<int> {
+            TRY(const auto path, remotePath(o->path));
             if (!o->name.empty() && !inANamespace(o->name))
                 return usage(fmt::format("the name of an attribute begins with `user.`; write user.{} instead of \"{}\"",
                                          o->name.starts_with(".") ? o->name.substr(1) : o->name, o->name));
-            return forPath(all.settings, *path, [&](FileSystem& fs, std::string at) { return work(fs, at, *o); });
+            return forPath(all.settings, path, [&](FileSystem& fs, std::string at) { return work(fs, at, *o); });
         });
         f.positional("PATH", o->path, "Path in SkuaFS");
         return f;

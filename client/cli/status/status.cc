@@ -5,9 +5,9 @@
 #include <sstream>
 #include "client/admin/status/troubles.h"
 #include "client/cli/all.h"
-#include "client/cli/cluster/cluster_disks.h"
-#include "client/cli/cluster/mounts.h"
 #include "client/cli/status/status_text.h"
+#include "client/local/disks.h"
+#include "client/local/mounts.h"
 #include "core/net/security/handshake.h"
 
 namespace skua::cli {
@@ -17,8 +17,8 @@ namespace {
 constexpr u64 kStartLimit = 4 * kSecond; // a new leader is chosen within one or two
 
 // Of a cluster on this machine, and of mounts: which processes have ended, and the last line of their logs.
-void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, StatusReport& report) {
-    const LocalCluster cluster = keeperOf(config);
+void addLocal(const std::string& config, const std::vector<local::MountPoint>& mounts, StatusReport& report) {
+    const local::LocalCluster cluster = local::keeperOf(config);
     report.facts["mounts"] = nlohmann::json::array();
     for (const auto& m : mounts) {
         std::string waiting;
@@ -29,7 +29,7 @@ void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, 
     report.local = admin::isLocalCluster(config);
     for (const auto& name : cluster.names()) {
         if (cluster.pidOf(name)) continue;
-        const auto mount = std::ranges::find(mounts, name, &MountPoint::name);
+        const auto mount = std::ranges::find(mounts, name, &local::MountPoint::name);
         report.ended.push_back({name, mount == mounts.end() ? std::string() : mount->point, cluster.lastLogLine(name)});
         // The registry notices it after some seconds.
         const bool noticed = std::ranges::none_of(
@@ -41,13 +41,13 @@ void addLocal(const std::string& config, const std::vector<MountPoint>& mounts, 
 }
 
 void addFolders(client::Process& process, StatusReport& report) {
-    const std::map<u32, std::string> folders = diskFolders(process);
+    const std::map<u32, std::string> folders = local::diskFolders(process);
     for (nlohmann::json& disk : report.facts["disks"])
         if (const auto at = folders.find(disk["id"].get<u32>()); at != folders.end()) disk["folder"] = at->second;
 }
 
-std::string mountsText(const std::string& config, const std::vector<MountPoint>& mounts, bool details) {
-    const LocalCluster cluster = keeperOf(config);
+std::string mountsText(const std::string& config, const std::vector<local::MountPoint>& mounts, bool details) {
+    const local::LocalCluster cluster = local::keeperOf(config);
     std::string text;
     for (const auto& m : mounts) {
         if (!cluster.running(m.name)) continue;
@@ -66,9 +66,26 @@ std::string mountsText(const std::string& config, const std::vector<MountPoint>&
     return text;
 }
 
+struct StatusFlags {
+    bool json = false, details = false;
+};
+
+Result<int> status(client::Process& process, StatusFlags o) {
+    const std::string& config = process.config().file();
+    const std::vector<local::MountPoint> mounts = local::mountsOf(local::keeperOf(config));
+    TRY(admin::Status found, admin::statusOf(process));
+    StatusReport report{std::move(found), false, {}};
+    addLocal(config, mounts, report);
+    const bool healthy = report.facts["healthy"].get<bool>();
+    if (o.json || o.details || !healthy) addFolders(process, report);
+    if (o.json) print(report.facts);
+    else print(statusText(report, o.details) + mountsText(config, mounts, o.details));
+    return healthy ? kFine : kFailed;
+}
+
 // As withProcess(), for a cluster on several machines: gives up after some seconds, and says which metadata machines do not
 // answer, and what to do there.
-int withProcessOrAdvice(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits) {
+int withProcessOrAdvice(const Settings& settings, const ProcessWork& work, net::CallerLimits limits) {
     const auto config = Config::find(settings.config);
     const auto registry = config ? config->registry() : Result<std::vector<std::string>>(Code::NotFound);
     if (!registry || config->file().empty() || admin::isLocalCluster(config->file())) return withProcess(settings, work, limits);
@@ -77,7 +94,7 @@ int withProcessOrAdvice(const Settings& settings, const std::function<int(client
     options.client.limits = limits;
     options.start_limit_ns = kStartLimit;
     const auto process = client::Process::make(std::move(options));
-    if (process) return work(**process);
+    if (process) return exitCode(work(**process));
     const Error& e = process.error();
     const auto key = net::Credentials::loadClient(config->path("key"));
     // Another key or address is needed: that is said there.
@@ -88,33 +105,18 @@ int withProcessOrAdvice(const Settings& settings, const std::function<int(client
     std::istringstream lines(notWorkingText(*registry, silent)); // fail() shows line breaks as '\\012'
     std::string line;
     if (std::getline(lines, line)) (void)fail(line);
-    while (std::getline(lines, line)) std::fprintf(stderr, "%s\n", line.c_str());
+    while (std::getline(lines, line)) printProgress(line);
     return kFailed;
 }
 
 } // namespace
 
 void addStatus(Commands& all) {
-    struct Options {
-        bool json = false, details = false;
-    };
-    auto o = std::make_shared<Options>();
+    auto o = std::make_shared<StatusFlags>();
     Flags& f = all.add("status", "Says whether the cluster is healthy, and what to do if it is not", "skua status -v", [&all, o] {
         // A group whose leader has just gone is not waited for: that is what is to be told.
         const net::CallerLimits soon{.total_ns = 5 * kSecond};
-        auto look = [&](client::Process& process) {
-            const std::string& config = process.config().file();
-            const std::vector<MountPoint> mounts = mountsOf(keeperOf(config));
-            auto status = admin::statusOf(process);
-            if (!status) return fail(status.error());
-            StatusReport report{std::move(*status), false, {}};
-            addLocal(config, mounts, report);
-            if (o->json || o->details || !report.facts["healthy"].get<bool>()) addFolders(process, report);
-            if (o->json) print(report.facts);
-            else print(statusText(report, o->details) + mountsText(config, mounts, o->details));
-            return report.facts["healthy"].get<bool>() ? kFine : kFailed;
-        };
-        return withProcessOrAdvice(all.settings, look, soon);
+        return withProcessOrAdvice(all.settings, [&](client::Process& process) { return status(process, *o); }, soon);
     });
     f.note(
         "Prints one line if all is well, and otherwise everything that is wrong. Exit code: 0 if the cluster is healthy, else 1, "

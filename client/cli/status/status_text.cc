@@ -3,28 +3,18 @@
 #include <fmt/format.h>
 #include <algorithm>
 #include <set>
-#include "client/admin/upgrade.h"
-#include "client/cli/cluster/local_cluster.h"
 #include "client/cli/command.h"
+#include "client/local/local_cluster.h"
 
 namespace skua::cli {
 
 namespace {
 
 using Json = nlohmann::json;
-
-constexpr std::size_t kNamesShown = 8;
+using admin::counted;
+using admin::someOf;
 
 std::string textOf(const Json& row, const char* key) { return row.value(key, std::string()); }
-
-std::string counted(u64 n, const std::string& thing) { return fmt::format("{} {}{}", n, thing, n == 1 ? "" : "s"); }
-
-std::string joined(const std::vector<std::string>& names) {
-    std::string text;
-    for (std::size_t i = 0; i < std::min(names.size(), kNamesShown); i++) text += (i ? ", " : "") + names[i];
-    if (names.size() > kNamesShown) text += fmt::format(" and {} more", names.size() - kNamesShown);
-    return text;
-}
 
 // Servers of one host are one machine: 12 processes of a local cluster are one.
 u64 machines(const Json& facts) {
@@ -87,13 +77,13 @@ struct Problems {
         for (const Json& d : f["disks"])
             if (textOf(d, "server") == server) ids.push_back(std::to_string(d["id"].get<u64>()));
         if (ids.empty()) return {};
-        return fmt::format(" (disk{} {})", ids.size() == 1 ? "" : "s", joined(ids));
+        return fmt::format(" (disk{} {})", ids.size() == 1 ? "" : "s", someOf(ids));
     }
 
     std::string servers() const {
         std::string text;
         for (const auto& one : r.ended) {
-            if (wasLockedOut(one.last_line)) {
+            if (local::wasLockedOut(one.last_line)) {
                 text += fmt::format(
                     "process {0} has ended, because recover-group has locked it out; `skua admin replace-server {0}` starts it "
                     "with a copy of the others' data\n",
@@ -186,7 +176,7 @@ struct Problems {
                 std::ranges::sort(members);
                 add(!trouble.empty()  ? "no leader: " + trouble
                     : members.empty() ? "no leader: the registry has not chosen its members yet"
-                                      : fmt::format("no leader; a majority of its members must run: {}", joined(members)),
+                                      : fmt::format("no leader; a majority of its members must run: {}", someOf(members)),
                     name);
                 continue;
             }
@@ -197,7 +187,7 @@ struct Problems {
                 std::string what = fmt::format("only {} of {} members are there", there, wanted);
                 if (learners > 0) what += "; another one is catching up, which needs nothing from you";
                 else if (!missing.empty())
-                    what += fmt::format("; start {}, or if its data is lost: `skua admin replace-server {}`", joined(missing),
+                    what += fmt::format("; start {}, or if its data is lost: `skua admin replace-server {}`", someOf(missing),
                                         missing.front());
                 else if (members.size() < wanted) what += "; the registry adds others by itself when enough servers run";
                 add(what, name);
@@ -211,7 +201,7 @@ struct Problems {
                 "machines\n",
                 counted(missing, "metadata group"));
         for (const auto& [problem, names] : found)
-            text += fmt::format("metadata group{} {}: {}\n", names.size() == 1 ? "" : "s", joined(names), problem);
+            text += fmt::format("metadata group{} {}: {}\n", names.size() == 1 ? "" : "s", someOf(names), problem);
         return text;
     }
 
@@ -305,7 +295,7 @@ std::string notWorkingText(const std::vector<std::string>& registry, const std::
         "If a machine is set up, start its servers there: sudo systemctl start skua.target\n"
         "If not, copy skua.conf, cluster.key and client.key to its /etc/skua, and run this there, with its disks:\n"
         "  sudo skua setup --address {} /data/disk0",
-        needed, registry.size(), joined(hosts), hosts.size() == 1 ? "does" : "do", hosts.front());
+        needed, registry.size(), someOf(hosts), hosts.size() == 1 ? "does" : "do", hosts.front());
 }
 
 std::string statusText(const StatusReport& report, bool details) {

@@ -5,10 +5,11 @@
 #include <cstdlib>
 #include <filesystem>
 #include "client/admin/leaders.h"
-#include "client/cli/cluster/local_cluster.h"
 #include "client/cli/command.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/modes.h"
+#include "client/host/files.h"
+#include "client/local/local_cluster.h"
 #include "core/base/durable.h"
 
 namespace skua::cli {
@@ -64,7 +65,7 @@ TEST(Paths, InSkuaBeginWithSkuaOrASlash) {
 TEST(LocalCluster, TellsAReusedPidFromItsOwnProcess) {
     Scratch scratch;
     std::filesystem::create_directories(scratch.dir + "/run");
-    const LocalCluster cluster(scratch.dir);
+    const local::LocalCluster cluster(scratch.dir);
     cluster.remember("shard-0", getpid());
     EXPECT_EQ(cluster.running("shard-0"), getpid());
     ASSERT_TRUE(durable::writeFile(cluster.path("run/shard-0.pid"), std::to_string(getpid()) + " 1\n"));
@@ -76,11 +77,11 @@ TEST(LocalCluster, TellsAReusedPidFromItsOwnProcess) {
 
 TEST(LocalCluster, ChangesOneLineOfItsConfiguration) {
     Scratch scratch;
-    const LocalCluster cluster(scratch.dir);
+    const local::LocalCluster cluster(scratch.dir);
     ASSERT_TRUE(cluster.configure("registry", "127.0.0.1:1"));
     ASSERT_TRUE(cluster.configure("key", "local.key"));
     ASSERT_TRUE(cluster.configure("registry", "127.0.0.1:2"));
-    const std::string text = readWhole(cluster.configPath());
+    const std::string text = host::readWhole(cluster.configPath());
     EXPECT_NE(text.find("registry = 127.0.0.1:2\n"), text.npos);
     EXPECT_NE(text.find("key = local.key\n"), text.npos);
     EXPECT_EQ(text.find("127.0.0.1:1\n"), text.npos);
