@@ -74,6 +74,11 @@ std::string groupName(GroupId group) {
     return "shard:" + std::to_string(numberOf(group));
 }
 
+registry::ServerRole roleFor(GroupId group) {
+    if (kindOf(group) == GroupKind::kRegistry) return registry::ServerRole::kRegistry;
+    return kindOf(group) == GroupKind::kCoordinator ? registry::ServerRole::kCoordinator : registry::ServerRole::kShard;
+}
+
 const registry::ServerHint* hintIfUp(const Hints& hints, ServerId server) {
     const auto at = hints.find(server.value);
     return at != hints.end() && at->second.up ? &at->second : nullptr;

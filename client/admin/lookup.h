@@ -29,6 +29,7 @@ const char* stateName(registry::DiskState state);
 // "registry", "cdc", "shard:3" and back.
 Result<GroupId> groupNamed(const std::string& text);
 std::string groupName(GroupId group);
+registry::ServerRole roleFor(GroupId group); // of the servers that can be its members
 
 const registry::ServerHint* hintIfUp(const Hints& hints, ServerId server); // null: the server is not up
 bool leads(const Hints& hints, ServerId server, GroupId group);

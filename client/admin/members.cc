@@ -26,22 +26,14 @@ bool shareAGroup(const registry::ClusterMap& map, ServerId one, ServerId other) 
 constexpr u64 kHeardMs = 1500;   // a server says once a second that it is there
 constexpr int kMoveLooks = 3000; // 200 ms apart
 
-bool isOf(registry::ServerRole role, GroupId group) {
-    switch (kindOf(group)) {
-        case GroupKind::kRegistry: return role == registry::ServerRole::kRegistry;
-        case GroupKind::kCoordinator: return role == registry::ServerRole::kCoordinator;
-        case GroupKind::kShard: return role == registry::ServerRole::kShard;
-    }
-    return false;
-}
-
 // Its groups have all the members that they can have now.
 bool groupsAreWhole(const registry::ClusterMap& map, const Hints& hints, const registry::ServerRow& row) {
     std::size_t there = 0;
     for (const auto& s : map.servers)
         there += s.role == row.role && s.replaced_by.value == 0 && (s.id == row.id || hintIfUp(hints, s.id));
     return std::ranges::all_of(map.groups, [&](const registry::GroupRow& g) {
-        return !isOf(row.role, g.id) || (g.learners.empty() && g.members.size() >= std::min<std::size_t>(map.replicas, there));
+        return roleFor(g.id) != row.role ||
+               (g.learners.empty() && g.members.size() >= std::min<std::size_t>(map.replicas, there));
     });
 }
 

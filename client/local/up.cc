@@ -5,10 +5,9 @@
 #include <algorithm>
 #include <filesystem>
 #include <thread>
-#include "client/admin/calls.h"
+#include "client/admin/key_work.h"
 #include "client/host/files.h"
 #include "client/local/disks.h"
-#include "client/local/gateway.h"
 #include "client/local/mounts.h"
 #include "client/setup/plan.h"
 #include "core/base/durable.h"
@@ -23,6 +22,7 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr u64 kTurnsASecond = 20, kServingTurns = 60 * kTurnsASecond, kAsideTurns = 5 * kTurnsASecond;
+constexpr const char* kGatewayKey = "s3";
 
 // The longest part of a path that is there.
 std::string existingPart(const std::string& path) {
@@ -225,6 +225,40 @@ Result<> waitUntilServing(const LocalCluster& cluster, u64 disks, bool knows_sha
         std::this_thread::sleep_for(std::chrono::milliseconds(1000 / kTurnsASecond));
     }
     return Error(Code::Expired, "the cluster does not work after 60 s; missing: " + seen.missing);
+}
+
+// The key is squashed to the cluster's owner, who can then change the objects on a mount.
+Task<Result<>> gatewayVariables(admin::KeyWork& work, std::string& lines) {
+    Result<net::KeyRow> key = admin::keyNamed(work.list, kGatewayKey);
+    if (!key || key->ended()) {
+        registry::AddKey add;
+        add.limits.key = kGatewayKey;
+        add.limits.rights = static_cast<u8>(net::Right::kWrite);
+        if (::geteuid() != 0) add.limits.squash = {::geteuid(), ::getegid()};
+        add.clear = true;
+        add.secret = admin::newSecret(work.keys);
+        CO_TRY(const registry::ChangedKey changed, co_await admin::changeAndAnnounce(work, add));
+        key = changed.key;
+    }
+    CO_TRY(lines, admin::s3Variables(work, *key));
+    co_return Ok{};
+}
+
+Result<std::string> makeGatewayKey(const LocalCluster& cluster, const Tell& warn) {
+    TRY(const auto process, admin::connectAsAdministrator(cluster.configPath(), warn));
+    std::string lines;
+    const auto done =
+        process->run(admin::workOnKeys(*process, [&](admin::KeyWork& work) { return gatewayVariables(work, lines); }));
+    if (!done) return wholeError(done.code(), admin::messageOf(done.error()));
+    return lines;
+}
+
+// Starts it unless it runs, and makes its key unless that works. Returns the lines that set the variables of the AWS tools.
+Result<std::string> startGateway(const LocalCluster& cluster, const Tell& warn) {
+    TRY(const std::string lines, makeGatewayKey(cluster, warn));
+    const auto before = cluster.commandOf(kGateway);
+    TRY_OK(cluster.serve(before ? LocalProcess{kGateway, *before} : cluster.daemon(kGateway, "skua-s3", {})));
+    return lines + "export AWS_ENDPOINT_URL=http://" + cluster.address(kGateway) + "\n";
 }
 
 } // namespace

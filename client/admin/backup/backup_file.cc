@@ -10,7 +10,6 @@
 #include <cstring>
 #include <ctime>
 #include <filesystem>
-#include <map>
 #include "client/vfs/paths/path_error.h"
 #include "core/base/durable.h"
 #include "core/data/checksum.h"

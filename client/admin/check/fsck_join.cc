@@ -1,7 +1,6 @@
 #include "client/admin/check/fsck_join.h"
 
 #include <fmt/format.h>
-#include <algorithm>
 #include <array>
 #include <charconv>
 #include <utility>
@@ -50,15 +49,8 @@ void addWay(SortedRecords& ways, u64 dir, u64 above, i32 closed) {
 } // namespace
 
 void keepCommon(Findings& suspicious, const Findings& now) {
-    for (auto at = suspicious.begin(); at != suspicious.end();) {
-        auto found = now.find(at->first);
-        if (found == now.end()) {
-            at = suspicious.erase(at);
-        } else {
-            at->second = found->second;
-            ++at;
-        }
-    }
+    std::erase_if(suspicious, [&](const auto& finding) { return !now.contains(finding.first); });
+    for (auto& [key, words] : suspicious) words = now.at(key);
 }
 
 bool FsckJoin::take(std::string_view fact) {

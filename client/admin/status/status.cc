@@ -23,13 +23,6 @@ constexpr u64 kWritersLimit = 2 * kSecond; // for the blocks of drained disks
 constexpr std::size_t kKeysNamed = 5;      // that expire soon
 constexpr int kLooks = 12;                 // for leaders, 100 ms apart
 
-const char* kindName(GroupId id) {
-    switch (kindOf(id)) {
-        case GroupKind::kRegistry: return "registry";
-        case GroupKind::kCoordinator: return "cdc";
-        default: return "shard";
-    }
-}
 std::string roleName(registry::ServerRole role) {
     const char* names[] = {"registry", "cdc", "shard", "blocks", "mount"};
     return static_cast<u8>(role) < 5 ? names[static_cast<u8>(role)] : "unknown";
@@ -125,7 +118,7 @@ nlohmann::json serverJson(const registry::ServerRow& s, const registry::ServerHi
 
 nlohmann::json groupJson(const registry::ClusterMap& map, const Hints& hints, const registry::GroupRow& g,
                          const HostFacts& facts) {
-    nlohmann::json one = {{"kind", kindName(g.id)},
+    nlohmann::json one = {{"kind", roleName(roleFor(g.id))},
                           {"id", numberOf(g.id)},
                           {"leader", leaderName(map, hints, g)},
                           {"members", nlohmann::json::array()},

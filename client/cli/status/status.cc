@@ -1,7 +1,6 @@
 // status: adds what only this machine knows to the cluster's status. status_text.h puts it into words.
 #include <fmt/format.h>
 #include <ctime>
-#include <filesystem>
 #include <sstream>
 #include "client/admin/status/troubles.h"
 #include "client/cli/all.h"
