@@ -57,7 +57,10 @@ bool canListen(const std::string& address) {
 
 } // namespace
 
-LocalCluster LocalCluster::of(const std::string& config) { return LocalCluster(fs::path(config).parent_path()); }
+LocalCluster LocalCluster::of(const std::string& config) {
+    const std::string dir = fs::path(config).parent_path();
+    return LocalCluster(dir.empty() && !config.empty() ? "." : dir);
+}
 
 bool LocalCluster::exists() const { return access(configPath().c_str(), R_OK) == 0; }
 

@@ -75,6 +75,11 @@ TEST(LocalCluster, TellsAReusedPidFromItsOwnProcess) {
     EXPECT_FALSE(cluster.running("never-started"));
 }
 
+TEST(LocalCluster, IsInTheCurrentFolderIfItsConfigurationIs) {
+    EXPECT_EQ(local::LocalCluster::of("skua.conf").path("run"), "./run");
+    EXPECT_EQ(local::LocalCluster::of("/srv/c/skua.conf").path("run"), "/srv/c/run");
+}
+
 TEST(LocalCluster, ChangesOneLineOfItsConfiguration) {
     Scratch scratch;
     const local::LocalCluster cluster(scratch.dir);
