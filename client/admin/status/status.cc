@@ -172,23 +172,14 @@ Task<> askWriters(Client& client, net::Transport& servers, ShardFacts& shards) {
     co_return Ok{};
 }
 
-nlohmann::json spaceJson(const ShardFacts& shards) {
-    const client::FsSpace& space = *shards.space;
+nlohmann::json spaceAndDangers(const ShardFacts& shards) {
     const Endangered& endangered = shards.endangered;
-    nlohmann::json out = {{"capacity", space.capacity},
-                          {"free", space.free},
-                          {"free_logical", space.free_logical},
-                          {"used", space.used},
-                          {"files", space.files},
-                          {"directories", space.directories},
-                          {"bytes", space.bytes},
-                          {"past_bytes", space.past_bytes},
-                          {"endangered_files", endangered.contents}, // past versions, too
-                          {"endangered_spans", endangered.spans},
-                          {"unreadable_files", shards.unreadable()},
-                          {"endangered_complete", endangered.complete && shards.for_now.complete},
-                          {"endangered_unjudged", endangered.unjudged}};
-    addWaitingSpace(out, space, shards.to_be_freed);
+    nlohmann::json out = spaceJson(*shards.space, shards.to_be_freed);
+    out.update({{"endangered_files", endangered.contents}, // past versions, too
+                {"endangered_spans", endangered.spans},
+                {"unreadable_files", shards.unreadable()},
+                {"endangered_complete", endangered.complete && shards.for_now.complete},
+                {"endangered_unjudged", endangered.unjudged}});
     return out;
 }
 
@@ -250,7 +241,7 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
         led += one["leader"] != "";
         whole += one["there"] == one["wanted"];
     }
-    if (shards.space) out["space"] = spaceJson(shards);
+    if (shards.space) out["space"] = spaceAndDangers(shards);
     else report.why_no_space = shards.space.error().message();
     out["repair"] = repairs.known ? repairs.json() : nlohmann::json(); // null: not known
     const bool works = !low && led == map.groups.size() && shards.space.has_value() && silent.size() <= parity && written &&
@@ -385,11 +376,19 @@ Result<Status> statusOf(client::Process& process) {
     return report;
 }
 
-void addWaitingSpace(nlohmann::json& out, const client::FsSpace& space, const client::WaitingSpace& waiting) {
-    out["reserved"] = space.claimed;
-    out["replaced"] = waiting.replaced_bytes;
-    out["replaced_free_in_s"] = waiting.replaced_for_ns / kSecond;
-    out["next_past_free_in_s"] = waiting.past_in_ns ? nlohmann::json(*waiting.past_in_ns / kSecond) : nlohmann::json();
+nlohmann::json spaceJson(const client::FsSpace& space, const client::WaitingSpace& waiting) {
+    return {{"capacity", space.capacity},
+            {"free", space.free},
+            {"free_logical", space.free_logical},
+            {"used", space.used},
+            {"files", space.files},
+            {"directories", space.directories},
+            {"bytes", space.bytes},
+            {"past_bytes", space.past_bytes},
+            {"reserved", space.claimed},
+            {"replaced", waiting.replaced_bytes},
+            {"replaced_free_in_s", waiting.replaced_for_ns / kSecond},
+            {"next_past_free_in_s", waiting.past_in_ns ? nlohmann::json(*waiting.past_in_ns / kSecond) : nlohmann::json()}};
 }
 
 } // namespace skua::admin

@@ -22,7 +22,7 @@ struct Status {
 // requests.
 Result<Status> statusOf(client::Process& process);
 
-// Adds the space that is reserved or waits to be freed to a JSON object that has "past_bytes".
-void addWaitingSpace(nlohmann::json& out, const client::FsSpace& space, const client::WaitingSpace& waiting);
+// The fields that `skua status` and `skua df` share, also of the space that is reserved or waits to be freed.
+nlohmann::json spaceJson(const client::FsSpace& space, const client::WaitingSpace& waiting);
 
 } // namespace skua::admin

@@ -46,25 +46,14 @@ Task<Result<>> df(Client& client, std::string path, bool as_json) {
         s.disks -= static_cast<u32>(admin::forgetLost(map, repairs, client.cluster).size());
     }
     const client::WaitingSpace waiting = co_await client::askWaitingSpace(client);
-    nlohmann::json out = {{"capacity", s.capacity},
-                          {"used", s.used},
-                          {"free", s.free},
-                          {"capacity_logical", s.capacity_logical},
-                          {"free_logical", s.free_logical},
-                          {"inodes", s.inodes},
-                          {"files", s.files},
-                          {"directories", s.directories},
-                          {"bytes", s.bytes},
-                          {"past_bytes", s.past_bytes},
-                          {"disks", s.disks},
-                          {"disks_up", s.disks_up},
-                          {"disks_full", s.disks_full}};
+    nlohmann::json out = admin::spaceJson(s, waiting);
+    out.update({{"capacity_logical", s.capacity_logical}, {"inodes", s.inodes}});
+    out.update({{"disks", s.disks}, {"disks_up", s.disks_up}, {"disks_full", s.disks_full}});
     const Geometry& scheme = span->geometry;
     out["scheme"] = {{"data", scheme.data}, {"parity", scheme.parity}};
     const u64 quota = limits.quota.bytes_most, used = limits.quota.bytes;
     const u64 left = std::min(s.free_logical, quota - std::min(quota, used));
     if (quota) out["quota"] = {{"bytes", quota}, {"used_bytes", used}, {"free_bytes", left}};
-    admin::addWaitingSpace(out, s, waiting);
     if (as_json) {
         print(out);
         co_return Ok{};

@@ -18,7 +18,7 @@ struct StatusReport : admin::Status {
 // `details`: also what is well: space, servers, disks, groups.
 std::string statusText(const StatusReport& report, bool details);
 
-// One line for each kind of space that is reserved or waits to be freed, of an object that admin::addWaitingSpace() has filled.
+// One line for each kind of space that is reserved or waits to be freed, of an object from admin::spaceJson().
 std::string waitingSpaceText(const nlohmann::json& space);
 
 // Where nobody can tell how the cluster is: what to do on which machine. `silent`: those of the registry's addresses that do not
