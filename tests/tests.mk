@@ -55,7 +55,7 @@ $(UNIT_TESTS): | $(PRODUCT_LIBRARY)
 	$(call linkTest,$(WITH_PRODUCT) -lcpp-httplib -lgtest -lgtest_main)
 $(TEST_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o | $(PRODUCT_LIBRARY)
 	$(call linkTest,$(WITH_PRODUCT))
-COMMANDS := bulk admin mounts cli # The mirror is among them.
+COMMANDS := bulk admin mounts setup local cli # The mirror is among them.
 SERVERS_AND_CLIENT := keys client blocks shard cdc registry raft map store core
 $(MEASURING_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o $(call linked,$(SERVERS_AND_CLIENT))
 	$(call linkTest)

@@ -35,7 +35,7 @@ Task<> HeartbeatWorker::beat() {
 }
 
 Task<Result<>> HeartbeatWorker::registerServer() {
-    const auto free = co_await claim_.check<registry::GetMap>(registry_);
+    const auto free = co_await claim_.check(registry_);
     if (free || free.code() == Code::Exists) {
         if (!free && !nameTaken_) log::error("server refused why=\"{}\"", free.error().detail);
         nameTaken_ = !free;

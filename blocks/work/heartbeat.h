@@ -11,7 +11,7 @@
 
 #include "blocks/work/repair.h"
 #include "blocks/work/scrub.h"
-#include "core/net/sockets/name_claim.h"
+#include "core/cluster/name_claim.h"
 
 namespace skua::blocks {
 
@@ -46,7 +46,7 @@ private:
     Incarnation incarnation_;
     bool registered_ = false, nameTaken_ = false;
     Monotonic announceAt_;
-    net::NameClaim claim_{ring_, options_.name, options_.address};
+    registry::NameClaim claim_{ring_, options_.name, options_.address};
     Event formatWritten_;
 };
 

@@ -2,7 +2,7 @@
 
 #include <unistd.h>
 #include "core/base/log.h"
-#include "core/net/sockets/name_claim.h"
+#include "core/cluster/name_claim.h"
 
 namespace skua::raft {
 
@@ -12,10 +12,10 @@ constexpr std::size_t kMostTold = 64; // groups in a heartbeat; the next ones go
 } // namespace
 
 Task<> Presence::keep(registry::Register self, std::string dir, const Server& server, std::function<void()> anew) {
-    net::NameClaim claim(ring_, self.name, self.address);
+    registry::NameClaim claim(ring_, self.name, self.address);
     while (true) {
         if (id_.value == 0) {
-            const auto free = co_await claim.check<registry::GetMap>(registrar_);
+            const auto free = co_await claim.check(registrar_);
             if (free.code() == Code::Exists) {
                 log::error("server refused, ending why=\"{}\"", free.error().detail);
                 ::_exit(1);

@@ -181,7 +181,7 @@ double pass(const char* what, const std::string& dir, u32 length, u32 depth, u32
     Child child(dir);
     const double server_before = cpu(RUSAGE_CHILDREN), client_before = cpu(RUSAGE_SELF);
     auto ring = Ring::makeOrExit({.spin_ns = 30 * kMicrosecond});
-    net::Pool pool(*ring, net::Credentials::client(kKeys, "measuring"), {.connections_per_address = 1});
+    net::Pool pool(*ring, net::Credentials::client(kKeys, "measuring"));
     Work work{*ring, pool, child.at, length, count, 0, 0, Buffer::allocate(length), std::vector<u64>(length / kPage)};
     Random rng(1);
     for (u32 i = 0; i < length; i += 8) {

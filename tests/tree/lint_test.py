@@ -37,6 +37,7 @@ def wrong_layers_wire_types_and_dangerous_defaults_are_found():
         check(*args, lambda _, why: said.append(why))
         return len(said)
     assert found(lint.check_client_layers, "client/data/a.cc", '#include "client/vfs/vfs.h"\n#include "client/map/cluster.h"') == 1
+    assert found(lint.check_client_layers, "client/admin/a.cc", '#include "client/admin/status/status.h"\n#include "client/admin/calls.h"') == 1
     assert found(lint.check_wire_types, "fuse/a.cc", "shard::SetAttr set; cdc::MakeDir make;") == 2
     assert found(lint.check_wire_types, "client/cli/files/a.cc", '#include "shard/messages.h"\nshard::Xattr x; // cdc::MakeDir') == 2
     assert found(lint.check_wire_types, "client/tree/a.cc", '#include "shard/messages.h"\nshard::Xattr x;') == 0

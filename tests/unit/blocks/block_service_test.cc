@@ -12,7 +12,7 @@
 #include "core/data/receipt.h"
 #include "core/net/group_caller.h"
 #include "core/net/pool.h"
-#include "core/wire/arbitrary.h"
+#include "tests/common/arbitrary.h"
 #include "tests/unit/support/block_service.h"
 
 namespace skua::blocks {
