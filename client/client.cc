@@ -9,7 +9,7 @@ namespace skua::client {
 namespace {
 
 Task<> reportBadBlock(Metadata& metadata, BlockServiceId service, BlockId block) {
-    auto told = co_await metadata.reportBad(service, block);
+    auto told = co_await metadata.contents.reportBad(service, block);
     static log::OncePerSecond often;
     if (often.allow())
         log::warn("bad block reported service={} content={} told={}{}", service.value, block.content.value, told.has_value(),
@@ -29,7 +29,7 @@ Task<> abandonAll(Metadata& metadata, std::vector<BlockRef> blocks, std::shared_
         request.content = blocks[from].id.content;
         while (from < blocks.size() && request.blocks.size() < kAbandonedTogether && blocks[from].id.content == request.content)
             request.blocks.push_back(blocks[from++]);
-        auto told = co_await metadata.abandonBlocks(std::move(request));
+        auto told = co_await metadata.contents.abandonBlocks(std::move(request));
         if (!told) break; // swept when the reservation has ended
     }
     done->set();
@@ -47,10 +47,10 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
       blocks(kPooledBlock, (options.span_budget + options.span_budget_more) / kPooledBlock),
       spanBudget(options.span_budget),
       readAheadBudget(options.read_ahead_budget) {
-    metadata.reservations().setLife(options.reservation_s);
+    metadata.reservations.setLife(options.reservation_s);
     services.setKeys(blockKeys);
     services.setReport([this](BlockServiceId service, BlockId block) { return reportBadBlock(metadata, service, block); });
-    metadata.setMend(
+    metadata.contents.setMend(
         [this](ReservationId reservation, ContentId content, InodeId edited, std::vector<shard::SpanWithProofs>& spans) {
             return mendSpans(*this, reservation, content, edited, spans);
         });
@@ -64,7 +64,7 @@ Task<Result<>> Client::start(u64 limit_ns) {
 
 Task<Result<>> Client::learnLimits() {
     const registry::GetOwnKey ask;
-    CO_TRY(const auto own, co_await metadata.caller().query(kRegistryGroup, ask));
+    CO_TRY(const auto own, co_await metadata.caller.query(kRegistryGroup, ask));
     if (own.limits) metadata.setLimits(std::make_shared<const net::Limits>(*own.limits));
     co_return Ok{};
 }
@@ -74,22 +74,12 @@ void Client::stop() {
     spaceWait.stop();
     cluster.stop();
     folds.stop();
-    metadata.reservations().stop();
-    metadata.locks().stop();
-    metadata.leases().stop();
-    metadata.watches().stop();
-    // What goes on by itself, for nobody, ends: its calls get nowhere from here on.
-    metadata.caller().end();
+    metadata.stop();
     services.end();
 }
 
 Task<> Client::stopped() {
-    (void)co_await metadata.reservations().stopped();
-    (void)co_await metadata.locks().stopped();
-    (void)co_await metadata.leases().stopped();
-    (void)co_await metadata.watches().stopped();
-    (void)co_await metadata.spread().stopped();
-    (void)co_await metadata.features().stopped();
+    (void)co_await metadata.stopped();
     (void)co_await cluster.stopped();
     (void)co_await services.background().all();
     co_return Ok{};

@@ -91,7 +91,6 @@ public:
     SpaceWait spaceWait{*this, options.space_wait_ns};
     Folds folds{*this};
     ComputedBlocks computedBlocks;
-    Monotonic oldShardsUntil; // until then, edits use neither patches nor partial spans
 
     // The owner keeps these two until after stopped(). If they are null, as in the simulator, the clock's thread does their work.
     Offload* coder = nullptr; // threads that fill stripes, and compute their parity and sums; they may wait for a local file

@@ -190,7 +190,7 @@ Task<> awaitSignal(Life& life) {
 Task<> awaitEnd(Life& life) {
     auto ended = life.session.ended().wait();
     (void)co_await ended;
-    life.mount.client.metadata.watches().stop(); // the kernel takes no more notices
+    life.mount.client.metadata.watches.stop(); // the kernel takes no more notices
     life.mount.session = nullptr;
     life.control.stopListening();
     life.told.set();
@@ -338,7 +338,7 @@ int serveMount(Settings& settings) {
     mount.startBackground();
     const client::KeyWarnings key_warnings(**process);
     (*process)->client().services.setWaiting([&waiting](const std::string& missing) { waiting.disks(missing); });
-    (*process)->client().metadata.caller().setWaiting([&waiting](GroupId group, bool waits) { waiting.group(group, waits); });
+    (*process)->client().metadata.caller.setWaiting([&waiting](GroupId group, bool waits) { waiting.group(group, waits); });
     mount.interrupts.serversMissing = [&waiting] { return waiting.any(); };
     Life life{ring, **session, mount, signals, waiting, settings, monitor, guard, control};
     (void)(*process)->run(live(life));

@@ -5,11 +5,11 @@ namespace skua::fuse {
 static_assert(kPlacesForLocks == vfs::LockWaits::kMostWaiting);
 
 Mount::Mount(client::Client& c, MountOptions o) : clock(c.clock), client(c), options(std::move(o)) {
-    client.metadata.snapshots().cacheUpTo(options.names_mib << 20);
+    client.metadata.snapshots.cacheUpTo(options.names_mib << 20);
 }
 
 void Mount::startBackground() {
-    client.metadata.locks().setLeaseEnds([this](InodeId inode) { return unlocking.leaseEnds(inode); });
+    client.metadata.locks.setLeaseEnds([this](InodeId inode) { return unlocking.leaseEnds(inode); });
     vfs.startBackground();
 }
 
@@ -71,7 +71,7 @@ Remover Mount::remover(client::Client&, pid_t pid) {
         removerSeenAt_ = clock.now();
         lastRemover_ = callers::processOf(pid);
     }
-    return lastRemover_.program.empty() ? Remover{} : client.metadata.remover(lastRemover_.pid, lastRemover_.program);
+    return lastRemover_.program.empty() ? Remover{} : client.metadata.names.remover(lastRemover_.pid, lastRemover_.program);
 }
 
 } // namespace skua::fuse

@@ -33,15 +33,15 @@ Result<Permissions> permissionsOf(InodeId dir, const Attributes& attributes, con
 Task<Result<std::vector<Permissions>>> closedAbove(Mount& mount, InodeId entrance) {
     client::Metadata& metadata = mount.client.metadata;
     std::vector<Permissions> closed;
-    CO_TRY(Attributes dir, co_await metadata.getAttr(entrance));
-    for (u32 depth = 0; metadata.snapshots().realOf(dir.inode) != metadata.root(); depth++) {
+    CO_TRY(Attributes dir, co_await metadata.inodes.getAttr(entrance));
+    for (u32 depth = 0; metadata.snapshots.realOf(dir.inode) != metadata.root(); depth++) {
         if (depth == kDeepest) co_return Error(Code::Corrupt, "the parents of a directory in a snapshot do not end");
-        const auto parent = co_await metadata.getAttr(dir.parent);
+        const auto parent = co_await metadata.inodes.getAttr(dir.parent);
         if (parent.code() == Code::NotFound) break; // It is outside the volume.
         CO_TRY(dir, parent);
         Result<std::string> list = Code::NotSupported;
-        if (mount.options.acl) list = co_await metadata.getXattr(dir.inode, client::kAccessAcl);
-        CO_TRY(Permissions then, permissionsOf(metadata.snapshots().realOf(dir.inode), dir, list));
+        if (mount.options.acl) list = co_await metadata.inodes.getXattr(dir.inode, client::kAccessAcl);
+        CO_TRY(Permissions then, permissionsOf(metadata.snapshots.realOf(dir.inode), dir, list));
         if ((then.acl.modeWithoutList() & kSearchByAll) != kSearchByAll) closed.push_back(std::move(then));
     }
     co_return closed;
@@ -50,7 +50,7 @@ Task<Result<std::vector<Permissions>>> closedAbove(Mount& mount, InodeId entranc
 // The directory is still on the way to the entrance, with the same permissions. So the kernel has checked them.
 Task<Result<bool>> stillAbove(Mount& mount, InodeId entrance, Permissions then) {
     const NodePtr node = mount.nodes.find(then.dir);
-    const std::vector<NodePtr> way = mount.nodes.upFrom(mount.client.metadata.snapshots().realOf(entrance));
+    const std::vector<NodePtr> way = mount.nodes.upFrom(mount.client.metadata.snapshots.realOf(entrance));
     if (then.dir != mount.nodes.root() && std::ranges::count(way, node) == 0) co_return false;
     CO_TRY_OK(co_await mount.vfs.attributes.refresh(node));
     const auto list = co_await getXattr(mount.vfs, node, client::kAccessAcl);

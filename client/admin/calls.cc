@@ -81,9 +81,9 @@ bool responds(client::Cluster& cluster, BlockServiceId disk) {
 }
 
 net::CallerLimits limitRequests(Client& client, u64 total_ns) {
-    net::CallerLimits before = client.metadata.caller().limits(), now = before;
+    net::CallerLimits before = client.metadata.caller.limits(), now = before;
     now.total_ns = total_ns;
-    client.metadata.caller().setLimits(now);
+    client.metadata.caller.setLimits(now);
     return before;
 }
 

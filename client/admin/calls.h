@@ -83,7 +83,7 @@ private:
     Task<> query(GroupId group, R request, Take<R> take) {
         auto permit = permits_.acquire();
         co_await permit;
-        auto reply = co_await client_.metadata.caller().query(group, std::move(request));
+        auto reply = co_await client_.metadata.caller.query(group, std::move(request));
         permits_.release();
         const Result<> done = !reply ? explain_(group, reply.error()) : take ? take(*reply) : Ok{};
         if (outcome_) outcome_ = done;
@@ -104,7 +104,7 @@ Task<Result<>> forEachShard(Client& client, const ShardWork& work);
 // Sends a request without fields to a group.
 template <class R>
 Task<Result<typename R::Reply>> askGroup(Client& client, GroupId group) {
-    return client.metadata.caller().query(group, R{});
+    return client.metadata.caller.query(group, R{});
 }
 // Whether the disk is up, by what the registry has said last.
 bool responds(client::Cluster& cluster, BlockServiceId disk);

@@ -20,7 +20,7 @@ Task<Result<bool>> anyUncommitted(Client& client, const std::vector<blocks::Bloc
         if (block.id.content.shard().value < client.cluster.shards())
             questions[block.id.content.shard()].blocks.push_back(block.id);
     for (const auto& question : questions) {
-        const auto count = co_await client.metadata.caller().query(groupOf(question.first), question.second);
+        const auto count = co_await client.metadata.caller.query(groupOf(question.first), question.second);
         if (count.code() == Code::Invalid || count.code() == Code::NotSupported) continue; // an earlier release or level
         if (!count) co_return count.error();
         if (count->blocks > 0) co_return true;
@@ -61,7 +61,7 @@ Task<Result<std::vector<NamedDisk>>> findDisks(Client& client, std::string text)
 
 Task<Result<>> setDisk(Client& client, BlockServiceId disk, DiskState state) {
     const registry::SetDisk request{disk, state, {}};
-    CO_TRY_OK(co_await client.metadata.caller().mutate(kRegistryGroup, request));
+    CO_TRY_OK(co_await client.metadata.caller.mutate(kRegistryGroup, request));
     co_return Ok{};
 }
 
@@ -82,15 +82,15 @@ Task<Result<NamedDisk>> declareDisk(Client& client, std::string text, DiskState 
 Task<Result<std::string>> checkDrain(Client& client, std::vector<NamedDisk> leaving) {
     // If the root's shard is away, the map's scheme is used instead. That one can be a few seconds old.
     const net::CallerLimits usual = limitRequests(client, 3 * kSecond);
-    (void)co_await client.metadata.policyOf(client.metadata.root(), true);
-    client.metadata.caller().setLimits(usual);
+    (void)co_await client.metadata.policies.of(client.metadata.root(), true);
+    client.metadata.caller.setLimits(usual);
     std::set<std::string> before, after;
     for (const auto& [id, disk] : client.cluster.services()) {
         if (disk.state != DiskState::kUp) continue;
         before.insert(disk.domain);
         if (std::ranges::count(leaving, id, [](const NamedDisk& d) { return d.row.id.value; }) == 0) after.insert(disk.domain);
     }
-    const Policy& policy = client.metadata.lastPolicyOf(client.metadata.root());
+    const Policy& policy = client.metadata.policies.lastOf(client.metadata.root());
     const Geometry g = geometry::choose(policy, geometry::maxSpan(policy));
     if (after == before || after.size() >= g.blocks()) co_return std::string();
     const std::string left = fmt::format("the scheme {}+{} needs {} failure domains, and this drain leaves {}", g.data, g.parity,

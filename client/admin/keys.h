@@ -13,7 +13,7 @@ Task<Result<net::KeyList>> listKeys(Client& client);
 template <class R>
 Task<Result<typename R::Reply>> changeKeys(Client& client, R request) {
     for (int attempt = 1;; attempt++) {
-        auto reply = co_await client.metadata.caller().mutate(kRegistryGroup, request);
+        auto reply = co_await client.metadata.caller.mutate(kRegistryGroup, request);
         if (reply.code() != Code::NotSupported || attempt == 50) co_return reply;
         co_await sleepFor(client.clock, 100 * kMillisecond);
     }

@@ -66,7 +66,7 @@ Task<Result<Replacement>> replaceServer(Client& client, std::string name, std::s
     CO_TRY(const registry::ServerRow other, serverNamed(client.cluster.map(), with));
     const Replacement done{row.name, other.name, shareAGroup(client.cluster.map(), row.id, other.id)};
     registry::ReplaceServer replace{row.id, other.id};
-    CO_TRY_OK(co_await client.metadata.caller().mutate(kRegistryGroup, replace));
+    CO_TRY_OK(co_await client.metadata.caller.mutate(kRegistryGroup, replace));
     for (int i = 0; i < kMoveLooks; i++) {
         CO_TRY_OK(co_await client.cluster.refresh());
         if (!inAGroup(client.cluster.map(), row.id, 0)) co_return done;

@@ -10,7 +10,7 @@ namespace {
 Task<Result<>> askShard(Client& client, ShardId shard, const std::vector<BlockServiceId>& disks, RepairReport& r) {
     shard::GetRepairs ask;
     ask.disks = disks;
-    const auto reply = co_await client.metadata.caller().query(groupOf(shard), std::move(ask));
+    const auto reply = co_await client.metadata.caller.query(groupOf(shard), std::move(ask));
     const auto moves = co_await askGroup<shard::GetMoves>(client, groupOf(shard));
     if (moves) { // an earlier release moves nothing
         r.moves.under_way += moves->under_way;

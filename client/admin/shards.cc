@@ -40,7 +40,7 @@ Task<Result<u16>> addShards(Client& client, u64 count, std::function<void()> beg
         co_return Error(Code::Invalid, fmt::format("the cluster has {} shards and can have {}, so at most {} can be added", from,
                                                    kMostShards, kMostShards - from));
     const registry::AddShards add{from, static_cast<u16>(from + count)};
-    CO_TRY_OK(co_await client.metadata.caller().mutate(kRegistryGroup, add));
+    CO_TRY_OK(co_await client.metadata.caller.mutate(kRegistryGroup, add));
     if (began) began();
     for (const u64 end = client.clock.now().value + kAddingTakesNs; client.clock.now().value < end;) {
         const auto now = co_await client.cluster.askShards();

@@ -151,7 +151,7 @@ Task<Result<bool>> steerUpgrade(Client& client, bool hold, UpgradeFacts& facts) 
                         "the level cannot rise yet, because the registry's leader runs an earlier release; `skua admin "
                         "upgrade` says what to do");
     const registry::Upgrade request{hold};
-    const auto done = co_await client.metadata.caller().query(kRegistryGroup, request);
+    const auto done = co_await client.metadata.caller.query(kRegistryGroup, request);
     if (done.code() == Code::Conflict) co_return false;
     CO_TRY_OK(done);
     for (int i = 0; i < kLooks; i++) {

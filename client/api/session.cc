@@ -38,7 +38,7 @@ std::vector<Buffer> forAnyThread(const vfs::File& file, std::vector<Buffer> piec
 }
 
 Task<Result<>> CatchingUp::locked(vfs::NodePtr, Attributes, bool everything) {
-    if (everything) (void)co_await client_.metadata.watches().catchUp();
+    if (everything) (void)co_await client_.metadata.watches.catchUp();
     co_return Ok{};
 }
 

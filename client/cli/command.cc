@@ -189,7 +189,7 @@ std::string modeText(u32 mode) {
 }
 
 nlohmann::json toJson(Client& client, const Attributes& a) {
-    return {{"inode", client.metadata.snapshots().shownNumber(a.inode.value)},
+    return {{"inode", client.metadata.snapshots.shownNumber(a.inode.value)},
             {"mode", a.mode},
             {"uid", a.uid},
             {"gid", a.gid},

@@ -12,8 +12,7 @@ namespace skua::client {
 
 namespace {
 
-constexpr int kTries = 30;                 // against others who edit the same file
-constexpr u64 kOldShardsFor = 2 * kSecond; // then the cluster's level may have risen
+constexpr int kTries = 30; // against others who edit the same file
 
 // Short spans get the scheme of long ones, unless padding their blocks would cost more than copies do.
 Policy withLeastSpace(Policy policy) {
@@ -97,7 +96,7 @@ public:
           edit_(edit),
           sent_(sent),
           policy_(edit.policy.scheme.empty() ? client.cluster.defaultPolicy() : edit.policy),
-          cuts_(client.clock.now() >= client.oldShardsUntil),
+          cuts_(!client.metadata.features.lacks(Feature::kEdits)),
           patches_(cuts_ && inlineMost(policy_) >= kPage) {}
 
     Task<Result<Attributes>> run() {
@@ -107,7 +106,7 @@ public:
             if (too_many_patches) co_await client_.folds.makeRoom(edit_.inode, policy_);
             // All bytes are here yet: where the reservation has ended meanwhile, they are written under another one.
             const bool expired = done.code() == Code::Expired && id_.from;
-            if (expired) client_.metadata.reservations().drop(edit_.inode.shard(), id_.reservation());
+            if (expired) client_.metadata.reservations.drop(edit_.inode.shard(), id_.reservation());
             const bool again =
                 expired || done.code() == Code::Conflict || done.code() == Code::Stale || takeOtherWay(done.code());
             if (done && id_.from) client_.committed(id_);
@@ -154,7 +153,7 @@ bool Editor::takeOtherWay(Code refusal) {
         return true;
     }
     if (refusal != Code::NotSupported) return false;
-    client_.oldShardsUntil = {client_.clock.now().value + kOldShardsFor};
+    client_.metadata.features.askAgain();
     patches_ = false;
     return std::exchange(cuts_, false);
 }
@@ -203,7 +202,7 @@ Task<Result<Attributes>> Editor::once() {
         auto request = asPatches(compose(edit_.known->size), *edit_.known, edit_.known->size <= kMaxInline);
         if (request) co_return co_await send(std::move(*request));
     }
-    CO_TRY(auto opened, co_await client_.metadata.open(edit_.inode));
+    CO_TRY(auto opened, co_await client_.metadata.contents.open(edit_.inode));
     FileReader base(client_, std::move(opened));
     base.setReadAhead(0);
     if (edit_.over && *edit_.over != std::pair(base.content(), base.generation()))
@@ -231,7 +230,7 @@ Task<Result<Attributes>> Editor::writeSpans(FileReader& base, Picture& picture) 
     // Below the level of patches, this read is NotSupported before any block is written in vain.
     // No content has this id, so the answer is empty.
     const ContentId nothing = ContentId::make(0, edit_.inode.shard());
-    if (cuts_ && covered > 0) { CO_TRY_OK(co_await client_.metadata.patched(nothing)); }
+    if (cuts_ && covered > 0) { CO_TRY_OK(co_await client_.metadata.contents.patched(nothing)); }
     const EditPlan plan{picture.changed(), picture.size(), geometry::maxSpan(policy_), cuts_ && covered > 0};
     Ranges ranges;
     ranges.add(0, picture.size());
@@ -241,7 +240,7 @@ Task<Result<Attributes>> Editor::writeSpans(FileReader& base, Picture& picture) 
     const FullSpan span(policy_);
     if (edit_.reserved && plan.cuts) affordable = co_await client_.claims.takeSpare(2 * ranges.bytes(), span);
     if (!affordable) ranges = plan.changed;
-    CO_TRY(id_, co_await client_.metadata.reservations().take(edit_.inode.shard()));
+    CO_TRY(id_, co_await client_.metadata.reservations.take(edit_.inode.shard()));
     SpanQueue queue(client_, id_, base.content(), affordable ? policy_ : withLeastSpace(policy_));
     CO_TRY(auto puts, co_await picture.write(queue, ranges));
     Steps steps(std::move(puts), covered, picture.size(), plan.cuts ? shard::kMostSpansPerEdit : kMaxSpansPerCommit);
@@ -272,7 +271,7 @@ Task<Result<Attributes>> Editor::send(shard::EditContent request) {
     sent_.generation = Generation{request.base.value + 1};
     sent_.size = request.size;
     sent_.patches = request.patches;
-    CO_TRY(const auto reply, co_await client_.metadata.edit(std::move(request)));
+    CO_TRY(const auto reply, co_await client_.metadata.contents.edit(std::move(request)));
     client_.folds.edited(reply, policy_);
     co_return reply.attributes;
 }

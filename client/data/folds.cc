@@ -37,14 +37,14 @@ Task<Result<>> writeFold(Client& client, FileReader& file, const Ranges& ranges,
     for (std::size_t next = 0; next < puts.size();) {
         shard::FoldContent fold{file.attributes().inode, id.reservation(), file.content(), file.generation(), {}};
         while (next < puts.size() && fold.spans.size() < shard::kMostSpansPerEdit) fold.spans.push_back(puts[next++]);
-        CO_TRY_OK(co_await client.metadata.fold(std::move(fold)));
+        CO_TRY_OK(co_await client.metadata.contents.fold(std::move(fold)));
     }
     co_return Ok{};
 }
 
 // `offsets` are in order.
 Task<Result<>> foldWindows(Client& client, InodeId inode, Policy policy, std::vector<u64> offsets) {
-    CO_TRY(auto opened, co_await client.metadata.open(inode));
+    CO_TRY(auto opened, co_await client.metadata.contents.open(inode));
     FileReader file(client, std::move(opened));
     file.setReadAhead(0);
     file.setSpansAtOnce(kSpansAroundAWindow);
@@ -59,9 +59,9 @@ Task<Result<>> foldWindows(Client& client, InodeId inode, Policy policy, std::ve
     }
     const FullSpan span(policy);
     CO_TRY_OK(co_await client.claims.admit(ranges.bytes(), span));
-    CO_TRY(const NewId id, co_await client.metadata.reservations().take(inode.shard()));
+    CO_TRY(const NewId id, co_await client.metadata.reservations.take(inode.shard()));
     auto done = co_await writeFold(client, file, ranges, policy, id);
-    if (done.code() == Code::Expired) client.metadata.reservations().drop(inode.shard(), id.reservation());
+    if (done.code() == Code::Expired) client.metadata.reservations.drop(inode.shard(), id.reservation());
     if (done) client.committed(id);
     else co_await client.giveUp(id);
     co_return done;
@@ -100,10 +100,10 @@ void Folds::stop() {
 
 Task<Result<>> Folds::listWindows(InodeId inode, File& file, bool idle) {
     file.pages = 0;
-    const auto now = co_await client_.metadata.getAttr(inode);
+    const auto now = co_await client_.metadata.inodes.getAttr(inode);
     if (now.code() == Code::NotFound || (now && idle && now->nlink == 0)) co_return Ok{};
     CO_TRY_OK(now);
-    CO_TRY(auto windows, co_await client_.metadata.patched(now->content));
+    CO_TRY(auto windows, co_await client_.metadata.contents.patched(now->content));
     file.pages = 0; // an edit may have set it meanwhile
     for (const shard::PatchedWindow& window : windows) file.pages += window.pages;
     // Of equal windows, the first in the file goes first.

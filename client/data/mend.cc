@@ -50,10 +50,10 @@ Task<bool> renewReceipts(Client& client, std::vector<shard::SpanWithProofs>& spa
 // A shard knows the volume of a content without spans only by its file.
 Task<Result<ReadKey>> keyOf(Client& client, ContentId content, InodeId edited) {
     const Generation none;
-    const auto alone = co_await client.metadata.spans(content, none, 0, 0); // no span: the key alone
+    const auto alone = co_await client.metadata.contents.spans(content, none, 0, 0); // no span: the key alone
     if (alone) co_return alone->read_key;
     if (alone.code() != Code::Stale || edited.none()) co_return alone.error();
-    CO_TRY(const auto opened, co_await client.metadata.open(edited));
+    CO_TRY(const auto opened, co_await client.metadata.contents.open(edited));
     if (opened.attributes.content != content) co_return alone.error();
     co_return opened.read_key;
 }
@@ -91,7 +91,7 @@ Task<Result<shard::SpanWithProofs>> writtenAnew(Client& client, NewId id, Conten
 Task<Result<>> mendSpans(Client& client, ReservationId reservation, ContentId content, InodeId edited,
                          std::vector<shard::SpanWithProofs>& spans) {
     NewId id;
-    id.from = client.metadata.reservations().find(content.shard(), reservation);
+    id.from = client.metadata.reservations.find(content.shard(), reservation);
     if (!id.from) co_return Error(Code::Expired, "the reservation of these blocks is gone");
     std::vector<std::size_t> which;
     for (int look = 0; which.empty() && look < kLooks; look++) {

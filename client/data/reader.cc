@@ -162,7 +162,7 @@ bool FileReader::follow(const Attributes& now, const std::vector<Patch>& patches
 
 Task<Result<>> FileReader::loadSpans(u64 from, bool again) {
     const u32 limit = again ? 1 : from == loadedUntil_ ? kSpansInSequence : spansAtOnce_.value_or(kSpansAtOnce);
-    CO_TRY(auto reply, co_await client_.metadata.spans(content(), generation(), from, limit, exact_));
+    CO_TRY(auto reply, co_await client_.metadata.contents.spans(content(), generation(), from, limit, exact_));
     key_ = reply.read_key;
     if (!reply.spans.empty()) loadedUntil_ = reply.spans.back().end();
     layout_.take(std::move(reply.spans), std::move(reply.patches));

@@ -1,6 +1,6 @@
 // FileReader: the bytes of one content, as it was opened (docs/internals/architecture.md, "How a file is read").
 //
-//   CO_TRY(auto reply, co_await client.metadata.open(inode));
+//   CO_TRY(auto reply, co_await client.metadata.contents.open(inode));
 //   FileReader reader(client, std::move(reply));
 //   CO_TRY(u64 n, co_await reader.read(offset, into));         short only at the end of the file
 //

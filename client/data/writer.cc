@@ -36,7 +36,7 @@ u32 inlineMost(const Policy& policy) { return policy.inline_most == 0 ? 0 : std:
 Task<Result<>> FileWriter::begin() {
     if (failed_.code != Code::Ok) co_return failed_;
     if (begun_) co_return Ok{};
-    CO_TRY(id_, co_await client_.metadata.reservations().take(shard_));
+    CO_TRY(id_, co_await client_.metadata.reservations.take(shard_));
     begun_ = true;
     co_return Ok{};
 }
@@ -120,7 +120,7 @@ Task<Result<>> FileWriter::checkSpace() {
     const FullSpan span(policy_);
     CO_TRY_OK(co_await client_.spaceWait.admit(more, span));
     if (policy_.quota_root.none()) co_return Ok{};
-    CO_TRY(shard::Quota quota, co_await client_.metadata.quotas().get(policy_.quota_root));
+    CO_TRY(shard::Quota quota, co_await client_.metadata.quotas.get(policy_.quota_root));
     quota.used = {};
     co_return shard::checkQuota(quota, {inSpans_, 0});
 }
@@ -154,13 +154,13 @@ Task<Result<bool>> FileWriter::renew() {
     parts_.clear();
     staged_ = 0;
     const NewId old = id_;
-    client_.metadata.reservations().drop(shard_, old.reservation());
-    CO_TRY(id_, co_await client_.metadata.reservations().take(shard_));
+    client_.metadata.reservations.drop(shard_, old.reservation());
+    CO_TRY(id_, co_await client_.metadata.reservations.take(shard_));
     if (before.empty()) co_return true;
     log::warn("written anew: the reservation of what was written has ended content={} spans={}", old.content().value,
               before.size());
     const Generation none;
-    CO_TRY(const auto key, co_await client_.metadata.spans(old.content(), none, 0, 0)); // no span: the key alone
+    CO_TRY(const auto key, co_await client_.metadata.contents.spans(old.content(), none, 0, 0)); // no span: the key alone
     for (SpanRecord& span : before) {
         if (span.geometry.hole()) {
             parts_.push_back(NewSpan::hole(span.offset, span.end()));
@@ -184,7 +184,7 @@ Task<Result<>> FileWriter::stage(std::size_t keep) {
             request.spans.push_back(*parts_[request.spans.size()]->made);
         if (request.spans.empty()) break;
         const std::size_t n = request.spans.size();
-        auto told = co_await client_.metadata.stageSpans(std::move(request));
+        auto told = co_await client_.metadata.contents.stageSpans(std::move(request));
         if (told.code() == Code::Expired) {
             CO_TRY(const bool again, co_await renew());
             if (again) continue;

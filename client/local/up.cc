@@ -187,19 +187,19 @@ Task<Result<>> lookAtReadiness(client::Client& client, u64 disks, Readiness& see
     if (formatted < groups) seen.missing = fmt::format("{} of {} groups", groups - formatted, groups);
     else if (there + bare < disks) seen.missing = fmt::format("{} of {} disks", disks - there, disks);
     else if (led < groups) seen.missing = fmt::format("{} leaders of {} groups", groups - led, groups);
-    if (seen.missing.empty()) { CO_TRY_OK(co_await client.metadata.getAttr(client.metadata.root())); }
+    if (seen.missing.empty()) { CO_TRY_OK(co_await client.metadata.inodes.getAttr(client.metadata.root())); }
     co_return Ok{};
 }
 
 // Gives the root directory to our user if it still belongs to root, so that the user can write to it through a mount too.
 Task<Result<>> ownTheRoot(client::Client& client) {
-    CO_TRY(const Attributes root, co_await client.metadata.getAttr(kRoot));
+    CO_TRY(const Attributes root, co_await client.metadata.inodes.getAttr(kRoot));
     if (root.uid != 0 || geteuid() == 0) co_return Ok{};
     shard::SetAttr own;
     own.inode = kRoot;
     own.uid = geteuid();
     own.gid = getegid();
-    CO_TRY_OK(co_await client.metadata.setAttr(own));
+    CO_TRY_OK(co_await client.metadata.inodes.setAttr(own));
     co_return Ok{};
 }
 

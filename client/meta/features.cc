@@ -14,6 +14,8 @@ bool Features::hasLevel(u32 level) {
     return level_ >= level;
 }
 
+bool Features::lacks(Feature feature) const { return ready_ < levelFor(feature) && clock_.now() < lacksUntil_; }
+
 // Shards reach a level a moment after the registry. One that has not would refuse a commit, or a whole batch.
 Task<bool> Features::shardsHaveLevel() {
     constexpr int kLooks = 100;
@@ -39,6 +41,7 @@ Task<> Features::askLevel(u32 wanted) {
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
     if (!levels) co_return Ok{};
     ready_ = levels->ready;
+    lacksUntil_ = {clock_.now().value + 2 * kSecond};
     level_ = std::min(ready_, std::max(level_, kProbed - 1));
     if (ready_ > level_ && wanted >= kProbed) {
         const bool reached = co_await shardsHaveLevel();
@@ -52,6 +55,14 @@ Task<bool> Features::comesSoon(Feature feature) {
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
     const auto ready = [feature](const registry::ServerLevel& server) { return server.format >= levelFor(feature); };
     co_return levels && (levels->listening || std::ranges::any_of(levels->servers, ready));
+}
+
+Task<bool> Features::pauseFor(Feature feature, int look) {
+    constexpr int kLooks = 100;
+    if (look >= kLooks) co_return false;
+    const bool soon = co_await comesSoon(feature);
+    if (soon) co_await sleepFor(clock_, 200 * kMillisecond);
+    co_return soon;
 }
 
 } // namespace skua::client

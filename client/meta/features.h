@@ -20,8 +20,14 @@ public:
     // For a feature of reads, which a shard answers as soon as its server knows them. This is true earlier than has().
     bool serversKnow(Feature feature) { return has(feature) || ready_ >= levelFor(feature); }
     bool hasAll() { return hasLevel(kLevel); }
+    // For a request that has another form for old shards. True only if the registry has said so in the last two seconds.
+    bool lacks(Feature feature) const;
+    // A shard has refused such a request.
+    void askAgain() { (void)hasAll(); }
     // Asks the registry whether a feature that a shard has refused is about to begin, as it does in a new cluster.
     Task<bool> comesSoon(Feature feature);
+    // For a command whose attempt number `look` was refused. True, after a pause: the feature comes soon, so try again.
+    Task<bool> pauseFor(Feature feature, int look);
     Task<> stopped() { return tasks_.all(); }
 
 private:
@@ -33,7 +39,7 @@ private:
     Cluster& cluster_;
     net::GroupCaller& caller_;
     u32 level_ = 0, ready_ = 0;
-    Monotonic askedAt_;
+    Monotonic askedAt_, lacksUntil_;
     TaskGroup tasks_;
 };
 

@@ -1,4 +1,5 @@
-// Leases: stands between Metadata and the servers, and answers requests in directories that this client has leased.
+// Leases: stands between the requests of metadata.h and the servers, and answers requests in directories that this client has
+// leased.
 //
 //   a read     ──► the tree knows the answer? ──no──► commit earlier decisions that could change the answer ──► the shard
 //   a change   ──► the tree can decide it?    ──no──► return the leases that it touches, commit earlier decisions ──► the server
@@ -32,6 +33,8 @@ public:
     void start(Commit commit, LeaseSession::Lost lost, std::function<bool()> may_take);
     // Changes are squashed here as the servers will squash them, so that no batch is refused for that.
     void setLimits(net::LimitsPtr limits) { limits_ = std::move(limits); }
+    const net::LimitsPtr& limits() const { return limits_; }
+    InodeId root() const { return limits_ && limits_->confined() ? limits_->volume : kRoot; }
     // Commits everything, returns all leases, and takes no new ones.
     void close();
     void stop(); // nothing more is sent

@@ -67,7 +67,7 @@ std::optional<KeyEnd> endOf(const net::KeyRow& key, u32 version) {
 Task<std::optional<KeyEnd>> askKeyEnd(Client& client, u32 version) {
     if (!net::isNamed(version)) co_return std::nullopt;
     const registry::GetKeys own{{0, version}};
-    const auto list = co_await client.metadata.caller().query(kRegistryGroup, own);
+    const auto list = co_await client.metadata.caller.query(kRegistryGroup, own);
     if (!list || list->keys.size() != 1) co_return std::nullopt;
     co_return endOf(list->keys.front(), version);
 }

@@ -37,7 +37,7 @@ void Claims::release(u64 bytes, const FullSpan& span) {
 
 Task<Result<>> Claims::refresh() {
     const shard::GetClaims ask{client_.options.client};
-    const auto reply = co_await client_.metadata.caller().query(groupOf(kRoot.shard()), ask);
+    const auto reply = co_await client_.metadata.caller.query(groupOf(kRoot.shard()), ask);
     if (reply) others_ = reply->bytes;
     askAgain_ = {client_.clock.now().value + kAskForClaims};
     co_return Ok{};
@@ -113,7 +113,7 @@ Task<bool> Claims::takeSpare(u64 bytes, FullSpan span) {
 
 Task<Result<>> Claims::tell(u64 bytes, u64 free) {
     const shard::ClaimSpace request{bytes, free};
-    const auto reply = co_await client_.metadata.caller().mutate(groupOf(kRoot.shard()), request);
+    const auto reply = co_await client_.metadata.caller.mutate(groupOf(kRoot.shard()), request);
     if (!reply && reply.code() != Code::NotSupported) co_return reply.error();
     told_ = bytes;
     session_.confirm(client_.clock.now()); // This only times the next renewal, so it may count from the answer.

@@ -20,7 +20,7 @@ bool metadataIsFull(const Cluster& cluster) {
 
 Task<> addWaitingOf(Client& client, ShardId shard, WaitingSpace& sum) {
     const shard::GetWaiting ask;
-    const auto reply = co_await client.metadata.caller().query(groupOf(shard), ask);
+    const auto reply = co_await client.metadata.caller.query(groupOf(shard), ask);
     if (!reply) co_return Ok{};
     sum.replaced_bytes += reply->replaced_bytes;
     sum.replaced_for_ns = std::max(sum.replaced_for_ns, reply->replaced_for_ns);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "client/tree/past_walk.h"
+#include "client/tree/walker.h"
 
 namespace skua::client {
 
@@ -15,58 +16,56 @@ Result<> countPurged(const Result<>& done, u64& count) {
     return done.code() == Code::NotFound ? Ok{} : done;
 }
 
-// The past contents of the files in a directory. Adds its subdirectories to `below`.
-Task<Result<>> purgeLiving(Metadata& metadata, InodeId dir, std::vector<InodeId>& below, u64& count) {
-    for (u64 cookie = 0;;) {
-        const auto some = co_await metadata.readDir(dir, cookie, 1024);
-        if (some.code() == Code::NotFound) co_return Ok{}; // a removed directory
-        CO_TRY_OK(some);
-        for (const shard::DirEntry& entry : some->entries) {
-            cookie = entry.cookie;
-            if (entry.inode.isDirectory()) below.push_back(entry.inode);
-            if (!entry.inode.isFile()) continue;
-            const shard::PastContents ask{entry.inode};
-            CO_TRY(const auto past, co_await metadata.caller().query(groupOf(entry.inode.shard()), ask));
-            for (const shard::PastContent& content : past.contents) {
-                const auto done = co_await metadata.purgeContent(entry.inode, content.until);
-                CO_TRY_OK(countPurged(done, count));
-            }
-        }
-        if (some->end || some->entries.empty()) co_return Ok{};
-    }
-}
+class TreePurger {
+public:
+    TreePurger(Metadata& metadata, u64& count) : metadata_(metadata), count_(count) {}
 
-// Removed directories go after what is in them, so that an interrupted command can still find the rest.
-Task<Result<>> purgeBelow(Metadata& metadata, std::vector<InodeId> dirs, u64& count) {
-    std::vector<std::pair<InodeId, shard::PastEntry>> removed_dirs;
-    while (!dirs.empty()) {
-        const InodeId dir = dirs.back();
-        dirs.pop_back();
-        CO_TRY_OK(co_await purgeLiving(metadata, dir, dirs, count));
-        const auto past = co_await metadata.listPast(dir);
-        if (past.code() == Code::NotFound) continue;
+    Task<Result<>> purgeBelow(Walker::Directory dir) {
+        Walker::Visitor living;
+        living.other = [this](std::string, InodeId inode) { return purgeContents(inode); };
+        living.directory = [&](std::string name, InodeId inode) { return purgeBelow(dir.below(name, inode)); };
+        CO_TRY_OK(co_await walker_.eachEntry(metadata_.inodes, dir, living));
+        const auto past = co_await metadata_.past.list(dir.id);
+        if (past.code() == Code::NotFound) co_return Ok{};
         CO_TRY_OK(past);
+        TaskGroup group;
         for (const shard::PastEntry& entry : *past) {
-            if (entry.inode.isDirectory()) {
-                dirs.push_back(entry.inode);
-                removed_dirs.emplace_back(dir, entry);
-                continue;
-            }
-            const auto done = co_await metadata.purgeEntry(dir, entry.name, entry.until);
-            CO_TRY_OK(countPurged(done, count));
+            if (entry.inode.isDirectory()) co_await walker_.descend(group, purgeEntry(dir, entry));
+            else co_await walker_.visit(group, purgeEntry(dir, entry));
         }
+        co_return co_await walker_.join(group);
     }
-    for (auto at = removed_dirs.rbegin(); at != removed_dirs.rend(); ++at) {
-        const auto done = co_await metadata.purgeEntry(at->first, at->second.name, at->second.until);
-        CO_TRY_OK(countPurged(done, count));
+
+private:
+    Task<Result<>> purgeContents(InodeId inode) {
+        if (!inode.isFile()) co_return Ok{};
+        CO_TRY(const auto contents, co_await metadata_.past.contentsOf(inode));
+        for (const shard::PastContent& content : contents) {
+            const auto done = co_await metadata_.past.purgeContent(inode, content.until);
+            CO_TRY_OK(countPurged(done, count_));
+        }
+        co_return Ok{};
     }
-    co_return Ok{};
-}
+
+    // A removed directory goes after what is in it, so that an interrupted command can still find the rest.
+    Task<Result<>> purgeEntry(const Walker::Directory& dir, const shard::PastEntry& entry) {
+        if (entry.inode.isDirectory()) {
+            Walker::Directory below = dir.below(entry.name, entry.inode);
+            CO_TRY_OK(co_await purgeBelow(std::move(below)));
+        }
+        const auto done = co_await metadata_.past.purgeEntry(dir.id, entry.name, entry.until);
+        co_return countPurged(done, count_);
+    }
+
+    Metadata& metadata_;
+    u64& count_;
+    Walker walker_;
+};
 
 // Adds the removed directories that had this name.
 Task<Result<>> addRemovedDirectories(Metadata& metadata, InodeId dir, std::string name, std::vector<shard::PastEntry>& found) {
     const shard::Versions request{dir, name};
-    const auto past = co_await metadata.leases().query(groupOf(dir.shard()), request);
+    const auto past = co_await metadata.leases.query(groupOf(dir.shard()), request);
     if (past.code() == Code::NotFound) co_return Ok{}; // it was purged meanwhile
     CO_TRY_OK(past);
     for (const shard::PastEntry& entry : past->entries)
@@ -87,7 +86,7 @@ Task<Result<std::vector<shard::PastEntry>>> removedDirectoriesAt(Metadata& metad
         removed = std::move(below);
         if (living.none()) continue;
         Result<Place> place = Code::NotFound;
-        const auto plain = co_await metadata.lookup(living, name);
+        const auto plain = co_await metadata.inodes.lookup(living, name);
         if (plain && plain->inode.isDirectory()) place = Place{living, name, plain->attributes, path};
         else place = co_await resolve(metadata, path, Follow::kLast);
         living = place && place->isDirectory() ? place->attributes->inode : InodeId{};
@@ -118,7 +117,7 @@ Task<Result<std::vector<History>>> historiesOf(FileSystem& fs, std::string path,
         names.pop_back();
         CO_TRY_AT(path, const auto removed, co_await removedDirectoriesAt(fs.metadata(), std::move(names)));
         for (auto dir = removed.begin(); dir != removed.end() && !enough(); ++dir) {
-            auto versions = co_await fs.metadata().versions(dir->inode, name);
+            auto versions = co_await fs.metadata().past.versions(dir->inode, name);
             if (!versions && versions.code() != Code::NotFound) co_return withPath(versions.error(), path);
             if (versions && !versions->empty()) found.push_back({{dir->inode, name, {}, path}, std::move(*versions), true});
         }
@@ -162,13 +161,17 @@ Task<Result<Purged>> purgeVersions(FileSystem& fs, std::string path, bool recurs
     for (const History& history : histories)
         for (const Version& version : history.versions)
             if (version.directory) dirs.push_back(version.inode);
-    CO_TRY_OK(co_await purgeBelow(metadata, std::move(dirs), purged.count));
+    TreePurger purger(metadata, purged.count);
+    for (const InodeId dir : dirs) {
+        const Walker::Directory top{dir, ""};
+        CO_TRY_OK(co_await purger.purgeBelow(top));
+    }
     for (const History& history : histories) {
         const Place& in = history.place;
         for (const Version& version : history.versions) {
             Result<> done = Ok{};
-            if (version.kind == Version::Kind::kEntry) done = co_await metadata.purgeEntry(in.dir, in.name, version.until);
-            else done = co_await metadata.purgeContent(version.inode, version.until);
+            if (version.kind == Version::Kind::kEntry) done = co_await metadata.past.purgeEntry(in.dir, in.name, version.until);
+            else done = co_await metadata.past.purgeContent(version.inode, version.until);
             if (done.code() != Code::NotFound) CO_TRY_OK_AT(in.path, done);
             purged.count++;
         }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include "client/client.h"
+#include "client/tree/walker.h"
 #include "client/vfs/paths/path.h"
 #include "core/data/name_order.h"
 
@@ -9,38 +10,28 @@ namespace skua::client {
 
 namespace {
 
-constexpr u32 kDeepestPast = 65'536; // deeper than that there is a loop
 constexpr u32 kPastPage = 1'024;
 
 class PastWalker {
 public:
     PastWalker(Metadata& metadata, PastWalk& walk) : metadata_(metadata), walk_(walk) {}
 
-    Task<> directory(InodeId dir, std::string path, u32 depth, bool lane) {
-        Directory here{dir, std::move(path), {}, {}};
-        Result<> done = Ok{};
-        if (depth > kDeepestPast) done = Error(Code::TooLarge, "directories are nested too deeply");
-        if (done) done = co_await listPresent(here);
-        if (done) done = co_await listPast(here);
-        if (!done && done.code() != Code::NotFound && result) result = withPath(done.error(), here.path);
+    Task<Result<>> directory(Walker::Directory dir) {
+        Directory here{dir.id, dir.path, {}, {}};
+        Walker::Visitor living;
+        living.page = [&here](const std::vector<shard::DirEntry>& entries) { return notePresent(here, entries); };
+        CO_TRY_OK(co_await walker_.eachEntry(metadata_.inodes, dir, living));
+        std::ranges::sort(here.present);
+        const auto listed = co_await listPast(here);
+        if (listed.code() != Code::NotFound) CO_TRY_OK_AT(dir.path, listed);
         here.present = {};
         TaskGroup trees;
-        for (const auto& [name, inode] : here.below) {
-            if (!result) break;
-            const std::string below = joinPath(here.path, name);
-            if (lanes_.free() > 0) {
-                co_await lanes_.acquire();
-                trees.spawn(directory(inode, below, depth + 1, true));
-            } else {
-                co_await directory(inode, below, depth + 1, false);
-            }
+        for (const auto& below : here.below) {
+            Walker::Work work = directory(dir.below(below.first, below.second));
+            co_await walker_.descend(trees, std::move(work));
         }
-        co_await trees.all();
-        if (lane) lanes_.release();
-        co_return Ok{};
+        co_return co_await walker_.join(trees);
     }
-
-    Result<> result = Ok{};
 
 private:
     struct Directory {
@@ -50,19 +41,11 @@ private:
         std::vector<std::pair<std::string, InodeId>> below;
     };
 
-    Task<Result<>> listPresent(Directory& here) {
-        for (u64 cookie = 0;;) {
-            const auto some = co_await metadata_.readDir(here.id, cookie, kPastPage);
-            if (some.code() == Code::NotFound) break; // a removed directory
-            CO_TRY_OK(some);
-            for (const shard::DirEntry& entry : some->entries) {
-                cookie = std::max(cookie, entry.cookie);
-                here.present.push_back(hashOfName(entry.name));
-                if (entry.inode.isDirectory()) here.below.emplace_back(entry.name, entry.inode);
-            }
-            if (some->end || some->entries.empty()) break;
+    static Task<Result<>> notePresent(Directory& here, const std::vector<shard::DirEntry>& entries) {
+        for (const shard::DirEntry& entry : entries) {
+            here.present.push_back(hashOfName(entry.name));
+            if (entry.inode.isDirectory()) here.below.emplace_back(entry.name, entry.inode);
         }
-        std::ranges::sort(here.present);
         co_return Ok{};
     }
 
@@ -72,8 +55,8 @@ private:
         TaskGroup visits;
         Result<> listed = Ok{};
         std::optional<PastName> chosen;
-        for (bool end = false; !end && result;) {
-            auto some = co_await pastPage(metadata_, request);
+        for (bool end = false; !end && walker_.outcome();) {
+            auto some = co_await metadata_.past.page(request);
             if (!some) {
                 listed = some.error();
                 break;
@@ -86,8 +69,7 @@ private:
                     walk_.passed += !chosen && !taken;
                     if (chosen) {
                         chosen->taken = taken;
-                        co_await permits_.acquire();
-                        visits.spawn(visit(here, std::move(*chosen)));
+                        co_await walker_.visit(visits, visit(here, std::move(*chosen)));
                         chosen.reset();
                     }
                 }
@@ -103,37 +85,23 @@ private:
         co_return listed;
     }
 
-    // The caller has acquired the permit.
-    Task<> visit(Directory& here, PastName name) {
-        const auto enter = co_await walk_.visit(name);
-        permits_.release();
-        if (!enter && result) result = withPath(enter.error(), name.path);
-        if (enter && *enter && name.version.inode.isDirectory()) here.below.emplace_back(name.version.name, name.version.inode);
+    Task<Result<>> visit(Directory& here, PastName name) {
+        CO_TRY_AT(name.path, const bool enter, co_await walk_.visit(name));
+        if (enter && name.version.inode.isDirectory()) here.below.emplace_back(name.version.name, name.version.inode);
         co_return Ok{};
     }
 
     Metadata& metadata_;
     PastWalk& walk_;
-    Semaphore permits_{32}; // visits at a time
-    Semaphore lanes_{32};   // directories beside others
+    Walker walker_;
 };
 
 } // namespace
 
-Task<Result<shard::ListPast::Reply>> pastPage(Metadata& metadata, shard::ListPast& request) {
-    const GroupId group = groupOf(request.dir.shard());
-    auto some = co_await metadata.leases().query(group, request);
-    if (request.endings && (some.code() == Code::NotSupported || some.code() == Code::Invalid)) { // an earlier release
-        request.endings = false;
-        some = co_await metadata.leases().query(group, request);
-    }
-    co_return some;
-}
-
 Task<Result<>> walkPast(Metadata& metadata, InodeId dir, std::string path, PastWalk& walk) {
     PastWalker walker(metadata, walk);
-    co_await walker.directory(dir, std::move(path), 0, false);
-    co_return walker.result;
+    const Walker::Directory top{dir, std::move(path)};
+    co_return co_await walker.directory(top);
 }
 
 } // namespace skua::client

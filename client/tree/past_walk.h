@@ -24,7 +24,4 @@ struct PastWalk {
 // `path` is the one to use for `dir`.
 Task<Result<>> walkPast(Metadata& metadata, InodeId dir, std::string path, PastWalk& walk);
 
-// A page of a directory's past, with the endings if its shard keeps them.
-Task<Result<shard::ListPast::Reply>> pastPage(Metadata& metadata, shard::ListPast& request);
-
 } // namespace skua::client

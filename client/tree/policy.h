@@ -11,6 +11,10 @@ struct DirectoryPolicy {
 };
 Task<Result<DirectoryPolicy>> policyAt(Metadata& metadata, std::string path);
 
+// Sets `own`, and gives the directories below what they now inherit. Returns how many directories were changed.
+// With `with_files`, existing files count towards the quota of their directory from now on.
+Task<Result<u64>> setPolicy(Metadata& metadata, InodeId dir, Policy own, bool with_files = false);
+
 struct QuotaUse {
     u64 bytes = 0, entries = 0;
     u64 bytes_most = 0, entries_most = 0; // 0: unlimited

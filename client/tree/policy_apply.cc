@@ -88,12 +88,10 @@ Task<Result<bool>> fits(Client& client, FileReader& reader, const Policy& policy
 
 // Ends the retention of the old copy. This is not the default, because earlier backups know only the blocks of that copy.
 Task<> forget(Client& client, InodeId inode, ContentId old) {
-    shard::PastContents ask;
-    ask.inode = inode;
-    const auto past = co_await client.metadata.caller().query(groupOf(inode.shard()), ask);
+    const auto past = co_await client.metadata.past.contentsOf(inode);
     if (!past) co_return Ok{};
-    for (const shard::PastContent& one : past->contents)
-        if (one.content == old) (void)co_await client.metadata.purgeContent(inode, one.until);
+    for (const shard::PastContent& one : *past)
+        if (one.content == old) (void)co_await client.metadata.past.purgeContent(inode, one.until);
     co_return Ok{};
 }
 
@@ -101,10 +99,10 @@ Task<> forget(Client& client, InodeId inode, ContentId old) {
 Task<> renewEtag(Client& client, Attributes old, ContentId anew) {
     const ClusterId cluster = client.cluster.map().cluster;
     const std::string name = kEtagXattr, state = etagState(cluster, old.content, old.generation);
-    auto value = co_await client.metadata.getXattr(old.inode, name);
+    auto value = co_await client.metadata.inodes.getXattr(old.inode, name);
     if (!value || !value->starts_with(state)) co_return Ok{};
     value->replace(0, state.size(), etagState(cluster, anew, kFirstGeneration));
-    (void)co_await client.metadata.setXattr(old.inode, name, *value, shard::XattrMode::kReplace);
+    (void)co_await client.metadata.inodes.setXattr(old.inode, name, *value, shard::XattrMode::kReplace);
     co_return Ok{};
 }
 
@@ -119,7 +117,7 @@ Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, 
     for (;;) {
         CO_TRY(set.content, co_await writer.finish());
         set.reservation = writer.reservation();
-        const auto done = co_await client.metadata.setContent(set, dir);
+        const auto done = co_await client.metadata.contents.setContent(set, dir);
         if (done) break;
         if (done.code() != Code::Expired) co_return done.error();
         CO_TRY(const bool again, co_await writer.renew());
@@ -145,7 +143,7 @@ struct Applying {
 Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     Client& client = all.fs.client();
     // Not policyOf(): its limit for small files is lower while a metadata disk is filling up.
-    CO_TRY(const auto set, co_await client.metadata.getPolicy(dir));
+    CO_TRY(const auto set, co_await client.metadata.policies.stored(dir));
     const Policy policy = geometry::inherit(set.resolved, client.cluster.defaultPolicy());
     CO_TRY(const auto reader, co_await all.fs.open(inode));
     CO_TRY(const bool fine, co_await fits(client, *reader, policy));

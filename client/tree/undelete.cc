@@ -5,7 +5,6 @@
 #include <sys/stat.h>
 #include <algorithm>
 #include "client/tree/past.h"
-#include "client/tree/past_walk.h"
 #include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/privileges.h"
 
@@ -31,13 +30,13 @@ Task<Result<std::vector<Holder>>> holdersFrom(Metadata& metadata, std::vector<Ve
     std::vector<Holder> holders;
     std::vector<InodeId> inodes;
     for (const Version& v : versions) inodes.push_back(v.inode);
-    CO_TRY(const auto attributes, co_await metadata.getAttrs(std::move(inodes)));
+    CO_TRY(const auto attributes, co_await metadata.inodes.getAttrs(std::move(inodes)));
     for (std::size_t i = 0; i < versions.size(); i++)
         if (attributes[i]) holders.push_back({versions[i], *attributes[i], {}});
     if (!holders.empty()) {
         const Wall until = holders.front().version.until;
         shard::ListPast request{place.dir, place.name, {until.value + 1}, 1, true};
-        CO_TRY(const auto own, co_await pastPage(metadata, request));
+        CO_TRY(const auto own, co_await metadata.past.page(request));
         if (!own.entries.empty() && own.entries[0].until == until) holders.front().since = own.entries[0].ending.since;
     }
     if (place.exists() && !place.isDirectory()) {
@@ -76,10 +75,10 @@ Task<Result<>> copyVersion(FileSystem& fs, Version version, Place to) {
     Metadata& metadata = fs.metadata();
     Result<shard::Open::Reply> opened = Code::NotFound;
     if (isEntry(version)) {
-        opened = co_await metadata.open(version.inode);
+        opened = co_await metadata.contents.open(version.inode);
     } else {
         const shard::OpenPast request{version.inode, version.until};
-        opened = co_await metadata.leases().query(groupOf(version.inode.shard()), request);
+        opened = co_await metadata.leases.query(groupOf(version.inode.shard()), request);
         if (opened.code() == Code::Invalid || opened.code() == Code::NotPermitted) // they do not know the request
             co_return Error(Code::NotSupported, "servers of an earlier release cannot copy an earlier content; upgrade them");
     }
@@ -101,25 +100,25 @@ Task<Result<>> copyVersion(FileSystem& fs, Version version, Place to) {
 
 // As copyVersion(), for a symlink or a special file.
 Task<Result<>> copyNode(Metadata& metadata, InodeId inode, Place to) {
-    CO_TRY(const Attributes was, co_await metadata.getAttr(inode));
+    CO_TRY(const Attributes was, co_await metadata.inodes.getAttr(inode));
     const Owner owner{was.uid, was.gid};
     if (!S_ISLNK(was.mode)) {
-        CO_TRY_OK(co_await metadata.makeNode(to.dir, to.name, was.mode, was.device, owner));
+        CO_TRY_OK(co_await metadata.names.makeNode(to.dir, to.name, was.mode, was.device, owner));
         co_return Ok{};
     }
-    CO_TRY(const std::string target, co_await metadata.readLink(inode));
-    CO_TRY_OK(co_await metadata.symlink(to.dir, to.name, target, owner));
+    CO_TRY(const std::string target, co_await metadata.inodes.readLink(inode));
+    CO_TRY_OK(co_await metadata.names.symlink(to.dir, to.name, target, owner));
     co_return Ok{};
 }
 
 // A shard restores a file only under a free name in its old directory. From there, a rename takes it anywhere.
 Task<Result<>> restoreAndMove(Metadata& metadata, Place from, Version version, Place to) {
     const std::string between = ".undelete-" + std::to_string(version.until.value);
-    CO_TRY_OK(co_await metadata.undelete(from.dir, from.name, version.until, version.inode, from.dir, between));
+    CO_TRY_OK(co_await metadata.past.undelete(from.dir, from.name, version.until, version.inode, from.dir, between));
     RenameFlags flags;
     flags.no_replace = !to.exists();
     CO_TRY_OK_AT("the version is now " + joinPath(parentOf(from.path), between),
-                 co_await metadata.rename(from.dir, between, to.dir, to.name, version.inode, flags));
+                 co_await metadata.names.rename(from.dir, between, to.dir, to.name, version.inode, flags));
     co_return Ok{};
 }
 
@@ -130,7 +129,7 @@ Task<Result<>> restoreVersion(FileSystem& fs, ChosenVersion chosen, Place to) {
     const bool same_file = to.exists() && to.attributes->inode == version.inode;
     if (!isEntry(version)) {
         if (!same_file) co_return co_await copyVersion(fs, version, to);
-        CO_TRY_OK(co_await metadata.restoreContent(version.inode, version.until, to.dir));
+        CO_TRY_OK(co_await metadata.past.restoreContent(version.inode, version.until, to.dir));
         co_return Ok{};
     }
     if (same_file) co_return Ok{};
@@ -138,15 +137,15 @@ Task<Result<>> restoreVersion(FileSystem& fs, ChosenVersion chosen, Place to) {
         co_return co_await copyVersion(fs, version, to);
     if (chosen.dir_is_removed && !version.directory) co_return co_await copyNode(metadata, version.inode, to);
     if (to.dir != from.dir) {
-        CO_TRY(const Policy here, co_await metadata.policyOf(from.dir));
-        CO_TRY(const Policy there, co_await metadata.policyOf(to.dir));
+        CO_TRY(const Policy here, co_await metadata.policies.of(from.dir));
+        CO_TRY(const Policy there, co_await metadata.policies.of(to.dir));
         const auto same_quota = shard::checkSameQuota(here.quota_root, there.quota_root);
         if (!same_quota && version.inode.isFile()) co_return co_await copyVersion(fs, version, to);
         CO_TRY_OK(same_quota);
     }
     const bool moves = !version.directory && (to.exists() || to.dir != from.dir);
     if (moves) co_return co_await restoreAndMove(metadata, from, version, to);
-    CO_TRY_OK(co_await metadata.undelete(from.dir, from.name, version.until, version.inode, to.dir, to.name));
+    CO_TRY_OK(co_await metadata.past.undelete(from.dir, from.name, version.until, version.inode, to.dir, to.name));
     co_return Ok{};
 }
 

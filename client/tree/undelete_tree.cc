@@ -68,7 +68,7 @@ private:
             co_return Ok{};
         }
         shard::ListPast request{from.dir, from.name, {version.until.value + 1}, 1, true};
-        CO_TRY(const auto own, co_await pastPage(metadata_, request));
+        CO_TRY(const auto own, co_await metadata_.past.page(request));
         if (own.entries.empty() || own.entries[0].inode != version.inode) co_return Error(Code::NotFound, from.path);
         RemovedName top = RemovedName::of(own.entries[0]);
         top.made = {}; // the directory may have got this name after it was emptied
@@ -83,7 +83,7 @@ private:
     Task<Result<>> planInPlace(Place place, Result<ChosenVersion> chosen) {
         const InodeId dir = place.attributes->inode;
         const std::string name = kUndeleteXattr;
-        const auto stored = co_await metadata_.getXattr(dir, name);
+        const auto stored = co_await metadata_.inodes.getXattr(dir, name);
         if (!stored && stored.code() != Code::NoAttribute) co_return withPath(stored.error(), place.path);
         const std::optional<TreePlan> earlier = TreePlan::parse(stored ? *stored : "");
         const bool interrupted = earlier && !earlier->finished;
@@ -114,7 +114,7 @@ private:
 
     // As after `rm -r DIR/*`.
     Task<Result<bool>> hasOnlyHiddenNames(InodeId dir) {
-        CO_TRY(const auto some, co_await metadata_.readDir(dir, 0, 1'024));
+        CO_TRY(const auto some, co_await metadata_.inodes.readDir(dir, 0, 1'024));
         co_return std::ranges::all_of(some.entries, [](const shard::DirEntry& entry) { return entry.name.starts_with('.'); });
     }
 
@@ -164,7 +164,7 @@ private:
         }
         Result<InodeId> back = existed ? Error(Code::Exists) : existed.error();
         if (existed && !name.taken)
-            back = co_await metadata_.undelete(name.dir, version.name, version.until, version.inode, name.dir, version.name);
+            back = co_await metadata_.past.undelete(name.dir, version.name, version.until, version.inode, name.dir, version.name);
         result_.restored += back.has_value();
         result_.taken += back.code() == Code::Exists;
         if (!back && back.code() != Code::Exists && back.code() != Code::NotFound) co_return back.error();
@@ -174,17 +174,16 @@ private:
     // False: the inode was made after the given moment. With `content`, a file without names gets the content that it had then.
     // An inode that was renamed since comes back under its later name, because a rename leaves no past version.
     Task<Result<bool>> turnBack(InodeId dir, shard::PastEntry version, bool content) {
-        if (!version.attributes) { CO_TRY(version.attributes, co_await metadata_.getAttr(version.inode)); }
+        if (!version.attributes) { CO_TRY(version.attributes, co_await metadata_.inodes.getAttr(version.inode)); }
         const Attributes& now = *version.attributes;
         const Wall moment{plan_.removal.began.wall};
         if (now.birth > moment) co_return false;
         if (!content || !version.inode.isFile() || now.nlink > 0 || now.mtime <= moment) co_return true;
-        const shard::PastContents request{version.inode};
-        CO_TRY(const auto past, co_await metadata_.leases().query(groupOf(version.inode.shard()), request));
+        CO_TRY(const auto past, co_await metadata_.past.contentsOf(version.inode));
         Wall until;
-        for (const shard::PastContent& one : past.contents)
+        for (const shard::PastContent& one : past)
             if (one.until >= moment) until = one.until;
-        if (until != Wall{}) { CO_TRY_OK(co_await metadata_.restoreContent(version.inode, until, dir)); }
+        if (until != Wall{}) { CO_TRY_OK(co_await metadata_.past.restoreContent(version.inode, until, dir)); }
         co_return true;
     }
 

@@ -1,6 +1,7 @@
 #include "client/tree/volumes.h"
 
 #include "cdc/messages.h"
+#include "client/meta/directory_pages.h"
 #include "client/vfs/paths/path.h"
 #include "client/vfs/paths/path_error.h"
 
@@ -10,21 +11,9 @@ namespace {
 
 constexpr u16 kShardsAtOnce = 32;
 
-// A new cluster reaches its level a few seconds after its start.
-Task<Result<cdc::MakeVolume::Reply>> sendPatiently(Client& client, cdc::MakeVolume request) {
-    constexpr int kTries = 100;
-    for (int attempt = 1;; attempt++) {
-        auto reply = co_await client.metadata.leases().mutate(kCoordinatorGroup, request);
-        if (reply.code() != Code::NotSupported || attempt == kTries) co_return reply;
-        const bool soon = co_await client.metadata.features().comesSoon(Feature::kVolumes);
-        if (!soon) co_return reply;
-        co_await sleepFor(client.clock, 200 * kMillisecond);
-    }
-}
-
 Task<> addTotalsOf(Metadata& metadata, ShardId shard, std::map<InodeId, shard::TotalsRow>& sums, Result<>& outcome) {
     for (shard::GetVolumes request;;) {
-        const auto reply = co_await metadata.caller().query(groupOf(shard), request);
+        const auto reply = co_await metadata.caller.query(groupOf(shard), request);
         if (!reply) outcome = reply.error();
         if (!reply || reply->volumes.empty()) co_return Ok{};
         for (const shard::VolumeTotals& one : reply->volumes) sums[one.volume] += one.totals;
@@ -42,7 +31,7 @@ public:
         std::string path;
         while (dir != metadata_.root() && path.size() < kLongest) {
             if (!names_.contains(dir)) {
-                CO_TRY(const InodeId parent, co_await metadata_.getParent(dir));
+                CO_TRY(const InodeId parent, co_await metadata_.inodes.getParent(dir));
                 if (listed_.insert(parent).second) { CO_TRY_OK(co_await list(parent)); }
             }
             const auto name = names_.find(dir);
@@ -57,14 +46,12 @@ private:
     static constexpr std::size_t kLongest = 1u << 20; // names of different moments can form a loop
 
     Task<Result<>> list(InodeId dir) {
-        for (u64 cookie = 0;;) {
-            CO_TRY(auto some, co_await metadata_.readDir(dir, cookie, 4096));
-            for (shard::DirEntry& entry : some.entries) {
-                cookie = std::max(cookie, entry.cookie);
+        for (DirectoryPages pages(metadata_.inodes, dir); !pages.ended();) {
+            CO_TRY(auto entries, co_await pages.next());
+            for (shard::DirEntry& entry : entries)
                 if (entry.inode.isDirectory()) names_[entry.inode] = {dir, std::move(entry.name)};
-            }
-            if (some.end || some.entries.empty()) co_return Ok{};
         }
+        co_return Ok{};
     }
 
     Metadata& metadata_;
@@ -78,7 +65,7 @@ Task<Result<Attributes>> makeVolume(Client& client, std::string path, NewVolume 
     CO_TRY(const Place place, co_await resolve(client.metadata, path, Follow::kNotLast));
     if (place.exists()) co_return pathError(Code::Exists, place.path + ": a volume begins as a new, empty directory");
     const cdc::MakeVolume request{{place.dir, place.name, wish.mode, wish.owner.uid, wish.owner.gid}, wish.quota};
-    CO_TRY_AT(place.path, const auto reply, co_await sendPatiently(client, request));
+    CO_TRY_AT(place.path, const auto reply, co_await client.metadata.coordinate(Feature::kVolumes, request));
     co_return reply.made;
 }
 
@@ -86,13 +73,13 @@ Task<Result<>> removeVolume(Metadata& metadata, std::string path) {
     CO_TRY(const Place place, co_await resolveExisting(metadata, path, Follow::kNotLast));
     if (place.name.empty()) co_return Error(Code::Invalid, "/ cannot be removed");
     const cdc::RemoveVolume request{{place.dir, place.name}};
-    CO_TRY_OK_AT(place.path, co_await metadata.leases().mutate(kCoordinatorGroup, request));
+    CO_TRY_OK_AT(place.path, co_await metadata.leases.mutate(kCoordinatorGroup, request));
     co_return Ok{};
 }
 
 Task<Result<>> checkOwnVolume(Metadata& metadata) {
     if (metadata.root() == kRoot) co_return Ok{};
-    const auto top = co_await metadata.getAttr(metadata.root());
+    const auto top = co_await metadata.inodes.getAttr(metadata.root());
     if (top ? top->nlink > 0 : top.code() != Code::NotFound) co_return Ok{};
     co_return Error(Code::Stale, "the volume of the key '" + metadata.limits()->key + "' was removed");
 }
@@ -101,7 +88,7 @@ Task<Result<InodeId>> volumeAt(Metadata& metadata, std::string path) {
     CO_TRY(const Place place, co_await resolveExisting(metadata, path, Follow::kLast));
     const InodeId top = place.attributes->inode;
     const shard::GetVolumes request{InodeId{top.value - 1}, 1};
-    CO_TRY_AT(place.path, const auto reply, co_await metadata.caller().query(groupOf(top.shard()), request));
+    CO_TRY_AT(place.path, const auto reply, co_await metadata.caller.query(groupOf(top.shard()), request));
     if (!reply.volumes.empty() && reply.volumes[0].volume == top) co_return top;
     co_return pathError(Code::Invalid, place.path + " is not a volume; `skua volume list` shows all volumes");
 }
@@ -136,7 +123,7 @@ Task<Result<std::vector<Volume>>> listVolumes(Client& client) {
     CO_TRY(const auto paths, co_await pathsOf(client.metadata, tops));
     std::vector<Volume> volumes;
     for (const auto& one : paths) {
-        const auto policy = co_await client.metadata.getPolicy(one.first);
+        const auto policy = co_await client.metadata.policies.stored(one.first);
         if (policy.code() == Code::NotFound) continue;
         CO_TRY_OK_AT(one.second, policy);
         volumes.push_back({one.first, one.second, totals[one.first], {policy->own.quota_bytes, policy->own.quota_entries}});

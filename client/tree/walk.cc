@@ -1,44 +1,38 @@
 #include "client/tree/walk.h"
 
 #include <sys/stat.h>
+#include "client/tree/listings_ahead.h"
+#include "client/tree/walker.h"
 
 namespace skua::client {
 
 namespace {
 
-constexpr u64 kAtOnce = 32; // of `after`
-
 struct Walking {
-    FileSystem& fs;
     Walk& walk;
-    Semaphore permits{kAtOnce};
-    TaskGroup tasks{};
-    Result<> result = Ok{};
+    ListingsAhead listings;
+    Walker walker{};
+    TaskGroup changes{};
 };
 
-Task<> runAfter(Walking& w, Walked at) {
-    auto done = co_await w.walk.after(at);
-    if (!done && w.result) w.result = done.error();
-    w.permits.release();
-    co_return Ok{};
-}
+// It keeps `at` for as long as the callback's task runs.
+Task<Result<>> runAfter(Walk& walk, Walked at) { co_return co_await walk.after(at); }
 
 Task<> walkInto(Walking& w, Walked at) {
     const bool go = !w.walk.enter || w.walk.enter(at);
-    if (w.walk.after) {
-        co_await w.permits.acquire();
-        w.tasks.spawn(runAfter(w, at));
-    }
+    if (w.walk.after) co_await w.walker.visit(w.changes, runAfter(w.walk, at));
     if (!at.attributes.inode.isDirectory()) co_return Ok{};
-    if (go && at.depth < w.walk.depth_most) {
-        auto all = co_await w.fs.listIn(at.attributes.inode, at.path);
+    if (at.depth < w.walk.depth_most) {
+        const Result<> depth = checkDepth(at.depth);
+        Result<std::vector<shard::DirEntry>> all = depth ? Error(Code::NotFound) : depth.error();
+        if (go && depth) all = co_await w.listings.take();
+        else w.listings.skip();
         if (!all && all.code() != Code::NotFound) {
-            if (w.walk.unreadable) w.walk.unreadable(all.error());
+            if (w.walk.unreadable) w.walk.unreadable(withPath(all.error(), at.path));
             w.walk.failures++;
         }
-        for (std::size_t i = 0; all && i < all->size() && w.result; i++) {
-            const Listed& e = (*all)[i];
-            if (!e.attributes) continue;
+        for (std::size_t i = 0; all && i < all->size() && w.walker.outcome(); i++) {
+            const shard::DirEntry& e = (*all)[i];
             Walked below{joinPath(at.path, e.name), e.name, *e.attributes, at.attributes.inode, at.depth + 1, i, all->size()};
             co_await walkInto(w, std::move(below));
         }
@@ -61,10 +55,10 @@ Task<Result<>> noChange() { co_return Ok{}; }
 Task<Result<>> walkTree(FileSystem& fs, std::string path, Walk& walk) {
     CO_TRY(Place place, co_await resolveExisting(fs.metadata(), path, Follow::kLast));
     Walked top{place.path, path, *place.attributes, place.dir};
-    Walking walking{fs, walk};
+    Walking walking{walk, {fs.metadata().inodes, top.attributes.inode, walk.depth_most}};
     co_await walkInto(walking, std::move(top));
-    co_await walking.tasks.all();
-    co_return walking.result;
+    co_await walking.listings.stopped();
+    co_return co_await walking.walker.join(walking.changes);
 }
 
 Task<Result<>> changeModes(FileSystem& fs, std::string path, Walk& walk, std::function<u32(u32)> modeFor) {

@@ -1,5 +1,6 @@
 // Goes down a tree: the names of a directory in order, and a directory before what is in it. Symlinks below the top are not
-// followed. The callbacks run on the client's thread, and the Walk outlives the task.
+// followed. Directories are listed ahead, many at a time. The callbacks run on the client's thread, and the Walk outlives the
+// task.
 #pragma once
 
 #include <functional>

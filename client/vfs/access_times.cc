@@ -125,7 +125,7 @@ Task<> AccessTimes::send(u64 id, Semaphore& turns) {
         set.atime = it->second.at;
         set.by_reading = true;
         const u64 before = node ? node->changed : 0;
-        auto now = co_await vfs_.client.metadata.setAttr(set);
+        auto now = co_await vfs_.client.metadata.inodes.setAttr(set);
         if (now && node && node->changed == before) vfs_.attributes.heardNow(node, *now);
         it = waiting_.find(id);
         if (it != waiting_.end() && it->second.at == *set.atime) waiting_.erase(it);

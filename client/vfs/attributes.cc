@@ -107,7 +107,7 @@ struct stat AttributeCache::statOf(const Node& node) {
     st.st_blksize = kBlockSize;
     st.st_rdev = static_cast<dev_t>(a.device);
     st.st_mtim = client::timeOf(a.mtime);
-    st.st_ino = vfs_.client.metadata.snapshots().shownNumber(node.ino);
+    st.st_ino = vfs_.client.metadata.snapshots.shownNumber(node.ino);
     st.st_atim = client::timeOf(vfs_.accessTimes.of(node));
     st.st_ctim = client::timeOf(node.ctime());
     if (node.dirty()) {
@@ -129,7 +129,7 @@ Task<Result<>> AttributeCache::refresh(NodePtr node) {
 
 Task<Result<>> AttributeCache::refreshNow(NodePtr node) {
     const u64 before = node->changed;
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.getAttr(node->id));
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.getAttr(node->id));
     if (node->pending() || node->changed != before) co_return Ok{}; // ours are newer
     heardNow(node, now);
     co_return Ok{};
@@ -169,7 +169,7 @@ Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
         vfs_.timedCommits.changed(node);
         co_return Ok{};
     }
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(set));
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.setAttr(set));
     heardNow(node, now);
     changedHere(node);
     const bool timed = set.mtime || set.mtime_now;
@@ -179,7 +179,7 @@ Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
 
 u64 AttributeCache::last(InodeId inode) const {
     if (client::isAlias(inode)) return client::isFrozen(inode) ? kTrustedInSnapshots : kSecond;
-    const bool watched = vfs_.client.metadata.watches().alive(inode.shard());
+    const bool watched = vfs_.client.metadata.watches.alive(inode.shard());
     return static_cast<u64>((watched ? vfs_.options.watched_attr_timeout : vfs_.options.attr_timeout) * kSecond);
 }
 
@@ -200,7 +200,7 @@ void AttributeCache::doubt(Node& node, bool has_no_xattrs) {
 void AttributeCache::noticed(const shard::Notice& notice) {
     lastNotice_[notice.inode.shard()] = vfs_.nodes.tick();
     if (notice.kind == shard::NoticeKind::kName) return vfs_.front.nameChanged({notice.inode, notice.name}, notice.target);
-    vfs_.client.metadata.doubtPolicyOf(notice.inode);
+    vfs_.client.metadata.policies.doubt(notice.inode);
     if (const NodePtr node = vfs_.nodes.find(notice.inode)) doubt(*node, notice.kind == shard::NoticeKind::kBareInode);
 }
 

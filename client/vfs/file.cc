@@ -333,7 +333,7 @@ Task<Result<>> File::sync(const Call& call) { return syncNode(vfs_, call, opened
 bool File::needsFlush() const {
     const Node& node = *opened();
     // In a leased directory, O_EXCL has not waited for the shard.
-    const bool decided = node.exclusive && !vfs_.options.async_close && !vfs_.client.metadata.leases().settled(node.id.shard());
+    const bool decided = node.exclusive && !vfs_.options.async_close && !vfs_.client.metadata.leases.settled(node.id.shard());
     return writes() && (decided || node.pending() || node.content->dirty() || node.deferred.any());
 }
 

@@ -79,7 +79,9 @@ public:
     virtual bool sameProcess(pid_t a, pid_t b) { return a == b; }
     virtual bool inGroup(pid_t, gid_t) { return false; } // as one of its supplementary groups
     // The process that removes a name, for its past version.
-    virtual Remover remover(client::Client& client, pid_t pid) { return client.metadata.remover(static_cast<u32>(pid), "skua"); }
+    virtual Remover remover(client::Client& client, pid_t pid) {
+        return client.metadata.names.remover(static_cast<u32>(pid), "skua");
+    }
 };
 
 } // namespace skua::vfs

@@ -36,12 +36,12 @@ void Listing::begin() {
 Task<> Listing::fetch(Vfs& vfs, shard::ReadDir request, std::shared_ptr<Page> into) {
     client::Metadata& metadata = vfs.client.metadata;
     std::optional<client::Watches::Asking> asking;
-    if (!client::isAlias(request.dir)) asking.emplace(metadata.watches(), request.dir.shard());
-    if (asking) co_await metadata.watches().begun(request.dir.shard()); // The beginning of a watch may outdate all earlier ticks.
+    if (!client::isAlias(request.dir)) asking.emplace(metadata.watches, request.dir.shard());
+    if (asking) co_await metadata.watches.begun(request.dir.shard()); // The beginning of a watch may outdate all earlier ticks.
     into->tick = vfs.nodes.tick();
     into->at = vfs.clock.now().value;
-    if (request.xattrs) into->reply = co_await metadata.readDirFully(request.dir, request.cookie, request.limit);
-    else into->reply = co_await metadata.readDir(request.dir, request.cookie, request.limit);
+    const client::Detail detail = request.xattrs ? client::Detail::kXattrs : client::Detail::kNames;
+    into->reply = co_await metadata.inodes.readDir(request.dir, request.cookie, request.limit, detail);
     into->done.set();
     co_return Ok{};
 }
@@ -64,7 +64,7 @@ Task<Result<>> Listing::more(bool attributes) {
     if (!end_) fetchNext(attributes);
     for (auto& entry : page.entries) {
         if (!vfs_.options.read_only && Whiteout::left(entry, vfs_.now())) {
-            (void)co_await vfs_.client.metadata.unlink(node_->id, entry.name, entry.inode);
+            (void)co_await vfs_.client.metadata.names.unlink(node_->id, entry.name, entry.inode);
         }
         if (Whiteout::hidden(entry)) continue;
         if (!ours_.contains(entry.name))

@@ -9,7 +9,7 @@ namespace {
 Error stale(const Node& node) { return Error(Code::Stale, "the name " + node.name + " may refer to another file by now"); }
 
 Task<> check(Vfs& vfs, Name name, InodeId inode, Result<>& all) {
-    auto named = co_await vfs.client.metadata.checkNamed(name.dir, name.name, inode);
+    auto named = co_await vfs.client.metadata.contents.checkNamed(name.dir, name.name, inode);
     if (!named && all.code() != Code::Stale) all = named;
     co_return Ok{};
 }
@@ -23,22 +23,22 @@ Task<Result<>> checkAll(Vfs& vfs, NodePtr node, std::vector<Name> names) {
     co_return all;
 }
 
-Task<Result<shard::Open::Reply>> openChecked(Vfs& vfs, Call& call, NodePtr node, client::Metadata::Known known) {
-    if (!call.cachesNames() || client::isAlias(node->id)) co_return co_await vfs.client.metadata.open(node->id, known);
+Task<Result<shard::Open::Reply>> openChecked(Vfs& vfs, Call& call, NodePtr node, client::KnownContent known) {
+    if (!call.cachesNames() || client::isAlias(node->id)) co_return co_await vfs.client.metadata.contents.open(node->id, known);
     Result<shard::Open::Reply> reply = stale(*node);
     if (auto names = vfs.nodes.usableNames(*node); names && names->empty()) {
-        reply = co_await vfs.client.metadata.open(node->id, known);
+        reply = co_await vfs.client.metadata.contents.open(node->id, known);
     } else if (names) {
         const Name one = std::move(names->back());
         names->pop_back();
         Result<> others = Ok{};
         if (!names->empty()) others = co_await checkAll(vfs, node, std::move(*names));
-        if (others) reply = co_await vfs.client.metadata.openNamed(one.dir, one.name, node->id, known);
+        if (others) reply = co_await vfs.client.metadata.contents.openNamed(one.dir, one.name, node->id, known);
         else reply = others.error();
     }
     const bool repeated = call.repeated("");
     if (repeated && (reply.code() == Code::Stale || reply.code() == Code::NotFound)) {
-        reply = co_await vfs.client.metadata.open(node->id, known);
+        reply = co_await vfs.client.metadata.contents.open(node->id, known);
     }
     // It is gone since the front end looked it up, which then looks again, and finds what is there instead.
     if (!repeated && reply.code() == Code::NotFound) reply = stale(*node);
@@ -69,12 +69,12 @@ Task<Result<>> checkNamesUnlessOpen(Vfs& vfs, Call& call, NodePtr node) {
 
 Task<Result<shard::Open::Reply>> openByName(Vfs& vfs, Call& call, NodePtr node) {
     const auto kept = vfs.smallFiles.find(node->id);
-    client::Metadata::Known known;
+    client::KnownContent known;
     if (kept) known = kept->version;
     CO_TRY(auto reply, co_await openChecked(vfs, call, node, known));
     if (reply.as_known && !kept) co_return Error(Code::Corrupt, "the shard has left out the bytes of " + node->name);
     if (reply.as_known) reply.inline_bytes = kept->bytes;
-    else if (vfs.client.metadata.features().serversKnow(Feature::kFewerReads)) vfs.smallFiles.opened(reply);
+    else if (vfs.client.metadata.features.serversKnow(Feature::kFewerReads)) vfs.smallFiles.opened(reply);
     co_return reply;
 }
 

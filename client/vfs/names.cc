@@ -42,10 +42,10 @@ Task<Result<>> moveName(Vfs& vfs, Move n) {
     if (replaced && replaced->directory()) co_await vfs.directoryHolds.settle(replaced->id);
     flags.hold = replaced && replaced->uses.handles() > 0;
     InodeId expected = moved ? moved->id : InodeId{};
-    auto done = co_await metadata.rename(n.from_dir->id, n.from, n.to_dir->id, n.to, expected, flags);
+    auto done = co_await metadata.names.rename(n.from_dir->id, n.from, n.to_dir->id, n.to, expected, flags);
     if (done.code() == Code::NotFound && moved) { // the hint was out of date
         expected = InodeId{};
-        done = co_await metadata.rename(n.from_dir->id, n.from, n.to_dir->id, n.to, expected, flags);
+        done = co_await metadata.names.rename(n.from_dir->id, n.from, n.to_dir->id, n.to, expected, flags);
     }
     vfs.attributes.changed(n.from_dir);
     vfs.attributes.changed(n.to_dir);
@@ -83,7 +83,7 @@ Task<Result<NodePtr>> Names::lookup(NodePtr dir, std::string name) {
     NodePtr node = nodes.pending(dir->id, name);
     if (!node) {
         const u64 before = nodes.tick();
-        const auto found = co_await vfs_.client.metadata.lookup(dir->id, name);
+        const auto found = co_await vfs_.client.metadata.inodes.lookup(dir->id, name);
         node = nodes.pending(dir->id, name);
         if (!node) {
             CO_TRY_OK(found);
@@ -110,18 +110,18 @@ Task<Result<NodePtr>> Names::make(const Call& call, NodePtr dir, NewName wanted)
     if (type == S_IFREG || type == 0) {
         CO_TRY(made, co_await makeEmpty(dir->id, wanted.name, is, client::Commit::kNow));
     } else if (type == S_IFLNK) {
-        CO_TRY(made, co_await metadata.symlink(dir->id, wanted.name, wanted.target, is.owner));
+        CO_TRY(made, co_await metadata.names.symlink(dir->id, wanted.name, wanted.target, is.owner));
     } else if (type == S_IFDIR) {
-        CO_TRY(made, co_await metadata.mkdir(dir->id, wanted.name, is.modeAtFirst(), is.owner));
+        CO_TRY(made, co_await metadata.names.mkdir(dir->id, wanted.name, is.modeAtFirst(), is.owner));
         dir->attributes.nlink++;
     } else {
-        CO_TRY(made, co_await metadata.makeNode(dir->id, wanted.name, type | is.modeAtFirst(), wanted.device, is.owner));
+        CO_TRY(made, co_await metadata.names.makeNode(dir->id, wanted.name, type | is.modeAtFirst(), wanted.device, is.owner));
     }
     Result<Attributes> complete = made;
     if (!made.inode.isFile()) complete = co_await client::passOn(metadata, is, made);
     if (complete) co_return this->made(dir->id, wanted.name, *complete, !is.acls.empty());
-    if (type == S_IFDIR) (void)co_await metadata.rmdir(dir->id, wanted.name);
-    else (void)co_await metadata.unlink(dir->id, wanted.name, made.inode);
+    if (type == S_IFDIR) (void)co_await metadata.names.rmdir(dir->id, wanted.name);
+    else (void)co_await metadata.names.unlink(dir->id, wanted.name, made.inode);
     vfs_.attributes.changed(dir);
     co_return complete.error();
 }
@@ -140,7 +140,7 @@ Task<Result<NodePtr>> Names::link(Call& call, NodePtr node, NodePtr dir, std::st
         }
         if (node->dropped()) co_return Error(Code::NotFound, node->name);
         CO_TRY_OK(co_await checkNames(vfs_, call, node, name));
-        CO_TRY(const Attributes now, co_await vfs_.client.metadata.link(node->id, dir->id, name));
+        CO_TRY(const Attributes now, co_await vfs_.client.metadata.names.link(node->id, dir->id, name));
         vfs_.nodes.heard(*node, now);
         vfs_.attributes.changed(node);
         vfs_.attributes.changed(dir);
@@ -152,7 +152,7 @@ Task<Result<NodePtr>> Names::link(Call& call, NodePtr node, NodePtr dir, std::st
 
 Task<Result<std::string>> Names::readLink(NodePtr node) {
     if (node->id.isFile() || node->directory()) co_return client::pathError(Code::Invalid, node->name + " is not a symlink");
-    auto target = co_await vfs_.client.metadata.readLink(node->id);
+    auto target = co_await vfs_.client.metadata.inodes.readLink(node->id);
     if (target) vfs_.accessTimes.read(node);
     co_return target;
 }
@@ -172,7 +172,7 @@ Task<Result<>> Names::unlink(const Call& call, NodePtr dir, std::string name) {
     const bool hold = known && known->uses.handles() > 0;
     const InodeId whatever;
     const Remover remover = vfs_.front.remover(vfs_.client, call.pid());
-    auto gone = co_await vfs_.client.metadata.unlinkEntry(dir->id, name, whatever, hold, remover);
+    auto gone = co_await vfs_.client.metadata.names.unlink(dir->id, name, whatever, hold, remover);
     // A front end may ask for the attributes of the directory before the next unlink. Under a lease, the reply has no time.
     if (gone && gone->until != Wall{}) vfs_.attributes.newIn(dir->id, gone->until);
     else vfs_.attributes.changed(dir);
@@ -186,14 +186,14 @@ Task<Result<>> Names::rmdir(const Call& call, NodePtr dir, std::string name) {
     co_await vfs_.closes.earlier();
     NodePtr victim = vfs_.nodes.hinted(dir->id, name);
     if (!victim || !victim->directory()) {
-        CO_TRY(const client::Entry found, co_await vfs_.client.metadata.lookup(dir->id, name));
+        CO_TRY(const client::Entry found, co_await vfs_.client.metadata.inodes.lookup(dir->id, name));
         victim = vfs_.nodes.find(found.inode);
     }
     if (victim && vfs_.nodes.anyPendingIn(victim->id)) co_return Error(Code::NotEmpty, name);
     if (victim) co_await vfs_.directoryHolds.settle(victim->id);
-    if (victim) { CO_TRY_OK(co_await vfs_.client.metadata.leases().beforeRemoving(dir->id, victim->id)); }
+    if (victim) { CO_TRY_OK(co_await vfs_.client.metadata.leases.beforeRemoving(dir->id, victim->id)); }
     const Remover remover = vfs_.front.remover(vfs_.client, call.pid());
-    auto done = co_await vfs_.client.metadata.rmdir(dir->id, name, remover);
+    auto done = co_await vfs_.client.metadata.names.rmdir(dir->id, name, remover);
     vfs_.attributes.changed(dir);
     if (!done) co_return done.error();
     if (victim) {
@@ -228,7 +228,7 @@ NodePtr Names::made(InodeId dir, const std::string& name, const Attributes& attr
 }
 
 Task<Result<NodePtr>> Names::makeOurs(NodePtr dir, std::string name, u32 mode, client::Owner owner, bool truncating) {
-    CO_TRY(client::NewId id, co_await vfs_.client.metadata.reservations().take(dir->id.shard()));
+    CO_TRY(client::NewId id, co_await vfs_.client.metadata.reservations.take(dir->id.shard()));
     if (const NodePtr first = vfs_.nodes.pending(dir->id, name)) { // Another call has made it meanwhile.
         first->uses.lookedUp();
         co_return first;
@@ -244,7 +244,7 @@ Task<Result<NodePtr>> Names::makeOurs(NodePtr dir, std::string name, u32 mode, c
 }
 
 Task<Result<NodePtr>> Names::makeNameless(NodePtr dir, u32 mode, client::Owner owner) {
-    CO_TRY(client::NewId id, co_await vfs_.client.metadata.reservations().take(dir->id.shard()));
+    CO_TRY(client::NewId id, co_await vfs_.client.metadata.reservations.take(dir->id.shard()));
     const NodePtr node = newFile(std::move(id), mode, owner, false);
     node->dir = dir->id; // whose policy it has
     node->name = "(a file without a name)";
@@ -295,7 +295,7 @@ Task<Result<>> Names::giveName(NodePtr node, InodeId dir, std::string name) {
 
 Task<Result<Attributes>> Names::makeEmpty(InodeId dir, std::string name, Inherited is, client::Commit when) {
     for (int attempt = 0;; attempt++) {
-        CO_TRY(const client::NewId id, co_await vfs_.client.metadata.reservations().take(dir.shard()));
+        CO_TRY(const client::NewId id, co_await vfs_.client.metadata.reservations.take(dir.shard()));
         shard::CommitFile request;
         request.dir = dir;
         request.name = name;
@@ -308,11 +308,11 @@ Task<Result<Attributes>> Names::makeEmpty(InodeId dir, std::string name, Inherit
         request.content.content = id.content();
         request.content.inline_bytes.emplace();
         if (vfs_.givesTimes()) request.birth = request.atime = request.mtime = request.ctime = vfs_.now();
-        auto reply = co_await vfs_.client.metadata.commitFile(std::move(request), when);
+        auto reply = co_await vfs_.client.metadata.contents.commitFile(std::move(request), when);
         if (reply) vfs_.attributes.newIn(dir, reply->timeOfDirectory());
         if (reply) co_return reply->attributes;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
-        vfs_.client.metadata.reservations().drop(dir.shard(), id.reservation());
+        vfs_.client.metadata.reservations.drop(dir.shard(), id.reservation());
     }
 }
 

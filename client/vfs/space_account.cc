@@ -85,7 +85,7 @@ void SpaceAccount::close() {
     if (claims.active()) vfs_.start(claims.renew());
 }
 
-InodeId SpaceAccount::quotaOf(const Node& node) const { return vfs_.client.metadata.lastPolicyOf(node.dir).quota_root; }
+InodeId SpaceAccount::quotaOf(const Node& node) const { return vfs_.client.metadata.policies.lastOf(node.dir).quota_root; }
 
 u64 SpaceAccount::promised(const Node& node) const {
     const auto at = promises_.find(node.ino);
@@ -107,7 +107,7 @@ Task<Result<>> SpaceAccount::checkQuota(NodePtr node, u64 more) {
     if (node->attributes.stored > 0) (void)co_await vfs_.attributes.refresh(node); // another client may have removed it
     shard::Amount all{more + promisedIn(quota), 0};
     for (const NodePtr& one : dirty) all.bytes += uncounted(*one);
-    co_return co_await vfs_.client.metadata.quotas().check(quota, all);
+    co_return co_await vfs_.client.metadata.quotas.check(quota, all);
 }
 
 Task<Result<>> SpaceAccount::admit(NodePtr node, u64 from, u64 to) {
@@ -123,7 +123,7 @@ Task<Result<>> SpaceAccount::admit(NodePtr node, u64 from, u64 to) {
     CO_TRY_OK(fits);
     // A file with a promise may also overwrite what it has written, as far as the disks allow.
     const bool in_blocks = !node->dropped() && std::max(to, node->content->size()) > kMaxInline;
-    const client::FullSpan span(vfs_.client.metadata.lastPolicyOf(node->dir));
+    const client::FullSpan span(vfs_.client.metadata.policies.lastOf(node->dir));
     if (has_promise && (covered == to - from || to <= node->content->size())) vfs_.client.claims.wrote(to - from, span);
     else if (in_blocks) { CO_TRY_OK(co_await vfs_.client.claims.admit(to - from - covered, span)); }
     if (covered > 0) node->content->usesReservedSpace();
@@ -178,7 +178,7 @@ Task<> SpaceAccount::releaseRemovedByOthers() {
             nodes.push_back(promise.node);
             inodes.push_back(promise.node->id);
         }
-        const auto now = co_await vfs_.client.metadata.getAttrs(std::move(inodes));
+        const auto now = co_await vfs_.client.metadata.inodes.getAttrs(std::move(inodes));
         for (std::size_t i = 0; now && i < nodes.size(); i++)
             if (!(*now)[i] || (*now)[i]->nlink == 0) release(*nodes[i], 0);
     }
@@ -192,7 +192,7 @@ Task<Result<>> SpaceAccount::room(NodePtr node, u64 size) {
     const Stream* const stream = node->content->stream().get();
     bool freshened = false, asked = stream != nullptr;
     for (bool fresh = false;;) {
-        const Policy& policy = stream ? stream->policy() : vfs_.client.metadata.lastPolicyOf(node->dir);
+        const Policy& policy = stream ? stream->policy() : vfs_.client.metadata.policies.lastOf(node->dir);
         if (size <= client::inlineMost(policy)) co_return Ok{};
         const u64 span = std::min<u64>(size, geometry::maxSpan(policy));
         const Geometry g = geometry::choose(policy, span);
@@ -233,10 +233,10 @@ Task<Result<>> SpaceAccount::spend(const Call& call, NodePtr node, u64 offset, s
 
 // The commit needs the policy anyway, and write() learns the quota from it. Other errors show later.
 Task<Result<>> SpaceAccount::spendInode(InodeId dir) {
-    const auto policy = co_await vfs_.client.metadata.policyOf(dir);
+    const auto policy = co_await vfs_.client.metadata.policies.of(dir);
     if (!policy) co_return Ok{};
     const shard::Amount one{0, 1};
-    co_return co_await vfs_.client.metadata.quotas().check(policy->quota_root, one);
+    co_return co_await vfs_.client.metadata.quotas.check(policy->quota_root, one);
 }
 
 // --- what df shows -----------------------------------------------------------------------------------------
@@ -244,15 +244,15 @@ Task<Result<>> SpaceAccount::spendInode(InodeId dir) {
 Task<Result<>> SpaceAccount::askServers() {
     client::Client& client = vfs_.client;
     (void)co_await client.cluster.refresh();
-    CO_TRY(const auto inodes, co_await client::inodesByShard(client.cluster, client.metadata.caller()));
+    CO_TRY(const auto inodes, co_await client::inodesByShard(client.cluster, client.metadata.caller));
     (void)co_await client.claims.refresh();
     inodes_ = std::accumulate(inodes.begin(), inodes.end(), u64{0});
     co_return Ok{};
 }
 
 Task<Result<>> SpaceAccount::askQuota(InodeId dir) {
-    const auto policy = co_await vfs_.client.metadata.policyOf(dir, true);
-    if (policy && !policy->quota_root.none()) (void)co_await vfs_.client.metadata.quotas().get(policy->quota_root, 0);
+    const auto policy = co_await vfs_.client.metadata.policies.of(dir, true);
+    if (policy && !policy->quota_root.none()) (void)co_await vfs_.client.metadata.quotas.get(policy->quota_root, 0);
     quotaAsked_.erase(dir);
     co_return Ok{};
 }
@@ -265,9 +265,9 @@ Task<Result<struct statvfs>> SpaceAccount::statfs(InodeId dir) {
     (void)co_await std::move(quota_heard);
     CO_TRY_OK(heard);
     if (!inodes_) co_return Error(Code::Unavailable, "no server has said yet how much room there is");
-    const Policy& policy = vfs_.client.metadata.lastPolicyOf(dir);
+    const Policy& policy = vfs_.client.metadata.policies.lastOf(dir);
     const client::FsSpace space = client::knownSpace(vfs_.client, client::FullSpan(policy));
-    const shard::Quota* quota = vfs_.client.metadata.quotas().last(policy.quota_root);
+    const shard::Quota* quota = vfs_.client.metadata.quotas.last(policy.quota_root);
     struct statvfs st{};
     st.f_bsize = st.f_frsize = kBlock;
     st.f_namemax = kMaxName;

@@ -41,7 +41,7 @@ public:
     // Ends what still runs, then sets `done`. Servers that are away are not waited for.
     Task<> finish(std::shared_ptr<Event> done);
     Wall now() { return clock.wall(); }
-    bool givesTimes() { return client.metadata.features().has(Feature::kGivenTimes); }
+    bool givesTimes() { return client.metadata.features.has(Feature::kGivenTimes); }
 
     Clock& clock;
     client::Client& client;

@@ -41,11 +41,11 @@ Task<Result<Node::Acls>> aclsOf(Vfs& vfs, NodePtr node) {
     if (now < node->bareUntil) co_return acls;
     if (now < node->acls.until) co_return node->acls;
     acls.changes = node->acls.changes;
-    const client::Watches::Asking asking(vfs.client.metadata.watches(), node->id.shard());
-    CO_TRY(const auto names, co_await vfs.client.metadata.listXattr(node->id));
+    const client::Watches::Asking asking(vfs.client.metadata.watches, node->id.shard());
+    CO_TRY(const auto names, co_await vfs.client.metadata.inodes.listXattr(node->id));
     for (const std::string& name : names) {
         if (!isAcl(name)) continue;
-        auto value = co_await vfs.client.metadata.getXattr(node->id, name);
+        auto value = co_await vfs.client.metadata.inodes.getXattr(node->id, name);
         if (value) placeOf(acls, name) = std::move(*value);
         else if (value.code() != Code::NoAttribute) co_return value.error();
     }
@@ -65,11 +65,11 @@ Task<Result<>> storeAcl(Vfs& vfs, NodePtr node, std::string name, std::string va
     Result<> done = Ok{};
     if (value.empty()) {
         // cp and tar remove the ACLs of everything that they make. A read is cheaper than a commit, and keeps the lease.
-        const auto there = co_await vfs.client.metadata.getXattr(node->id, name);
+        const auto there = co_await vfs.client.metadata.inodes.getXattr(node->id, name);
         if (there.code() == Code::NoAttribute) co_return Ok{};
-        done = co_await vfs.client.metadata.removeXattr(node->id, name);
+        done = co_await vfs.client.metadata.inodes.removeXattr(node->id, name);
     } else {
-        done = co_await vfs.client.metadata.setXattr(node->id, name, value, shard::XattrMode::kAny);
+        done = co_await vfs.client.metadata.inodes.setXattr(node->id, name, value, shard::XattrMode::kAny);
     }
     node->acls.changes++;
     node->acls.until = 0;
@@ -144,10 +144,10 @@ Task<Result<>> changeXattr(Vfs& vfs, Call& call, NodePtr node, std::string name,
         shard::XattrMode mode = shard::XattrMode::kAny;
         if (flags & XATTR_CREATE) mode = shard::XattrMode::kCreate;
         if (flags & XATTR_REPLACE) mode = shard::XattrMode::kReplace;
-        done = co_await vfs.client.metadata.setXattr(node->id, name, *value, mode);
+        done = co_await vfs.client.metadata.inodes.setXattr(node->id, name, *value, mode);
         xattrsChanged(vfs, node);
     } else {
-        done = co_await vfs.client.metadata.removeXattr(node->id, name);
+        done = co_await vfs.client.metadata.inodes.removeXattr(node->id, name);
         xattrsChanged(vfs, node);
     }
     if (done.code() == Code::TooLarge) co_return Error(Code::NoSpace, done.error().detail);
@@ -170,7 +170,7 @@ Task<Result<std::string>> getXattr(Vfs& vfs, NodePtr node, std::string name) {
     if (const auto* known = knownXattrs(vfs, *node);
         known && name.starts_with("security.") && !std::ranges::count(*known, name, &shard::Xattr::name))
         co_return Error(Code::NoAttribute);
-    co_return co_await vfs.client.metadata.getXattr(node->id, name);
+    co_return co_await vfs.client.metadata.inodes.getXattr(node->id, name);
 }
 
 Task<Result<std::vector<std::string>>> listXattr(Vfs& vfs, NodePtr node) {

@@ -46,7 +46,7 @@ double Caches::nameTimeout(const Node& node) const {
     const MountOptions& options = mount_.options;
     // Nodes remembers only a few names of a file with many links.
     const bool one_name = node.directory() || node.attributes.nlink == 1;
-    const bool watched = expiresNames() && one_name && mount_.client.metadata.watches().alive(node.dir.shard());
+    const bool watched = expiresNames() && one_name && mount_.client.metadata.watches.alive(node.dir.shard());
     const double seconds = watched ? options.watched_entry_timeout : options.entry_timeout;
     if (!node.directory() && !S_ISLNK(node.attributes.mode)) return seconds;
     const double age = static_cast<double>(mount_.clock.now().value - node.heardAt) / kSecond; // a listing may be read slowly
@@ -81,7 +81,7 @@ Task<> Caches::followAll(std::vector<NodePtr> nodes) {
     for (std::size_t from = 0; from < nodes.size(); from += kFollowedAtOnce) {
         std::vector<InodeId> inodes;
         for (std::size_t i = from; i < std::min(nodes.size(), from + kFollowedAtOnce); i++) inodes.push_back(nodes[i]->id);
-        const auto now = co_await mount_.client.metadata.getAttrs(std::move(inodes));
+        const auto now = co_await mount_.client.metadata.inodes.getAttrs(std::move(inodes));
         for (std::size_t i = 0; now && i < now->size(); i++)
             if ((*now)[i] && showsOther(*nodes[from + i], *(*now)[i])) follow(nodes[from + i]);
     }
@@ -145,7 +145,7 @@ Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
 // Programs compare stat() of a lock file with fstat(), so expiry is not enough for its names: a lookup that is under way can
 // make a name valid again, and kernels before Linux 6.5 cannot expire names.
 Task<> Caches::removeIfStale(NodePtr node, Name name) {
-    const auto named = co_await mount_.client.metadata.checkNamed(name.dir, name.name, node->id);
+    const auto named = co_await mount_.client.metadata.contents.checkNamed(name.dir, name.name, node->id);
     if (named) co_return Ok{};
     if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !mount_.notifier) {
         expire(name);
@@ -171,7 +171,7 @@ Task<> Caches::awaitFollowed(NodePtr node, u64 until) {
 
 Task<> Caches::catchUp(NodePtr locked) {
     TaskGroup all;
-    all.spawn(mount_.client.metadata.watches().catchUp());
+    all.spawn(mount_.client.metadata.watches.catchUp());
     for (const Node::Used& used : std::vector(locked->usedNames()))
         if (mount_.clock.now().value < used.until) all.spawn(removeIfStale(locked, used.name));
     (void)co_await all.all();

@@ -16,7 +16,7 @@ DirectoryChecks::DirectoryChecks(Mount& mount) : mount_(mount), repeats_(mount.c
 bool DirectoryChecks::quietSince(ShardId shard, u64 time) {
     LastNotice& last = notices_[shard];
     if (const u64 tick = mount_.vfs.attributes.lastNotice(shard); tick != last.tick) last = {tick, mount_.clock.now().value};
-    return time > last.seenAt + kNoticesGather && mount_.client.metadata.watches().alive(shard);
+    return time > last.seenAt + kNoticesGather && mount_.client.metadata.watches.alive(shard);
 }
 
 // The kernel keeps only the latest name of a directory.
@@ -27,7 +27,7 @@ bool DirectoryChecks::reachedByName(const Node& dir) {
 
 Task<> DirectoryChecks::confirmName(NodePtr dir, bool& moved) {
     const u64 asked = mount_.clock.now().value;
-    const auto named = co_await mount_.client.metadata.checkNamed(dir->dir, dir->name, dir->id);
+    const auto named = co_await mount_.client.metadata.contents.checkNamed(dir->dir, dir->name, dir->id);
     kernel(dir).confirmedAt = named ? asked : 0;
     if (named.code() == Code::Stale) moved = true;
     co_return Ok{};
@@ -35,7 +35,7 @@ Task<> DirectoryChecks::confirmName(NodePtr dir, bool& moved) {
 
 // If the servers do not answer, the request itself reports that.
 Task<DirectoryChecks::State> DirectoryChecks::stateOf(NodePtr dir) {
-    if (dir->id == mount_.nodes.root() || mount_.client.metadata.leases().holdsNew(dir->id)) co_return State::kInPlace;
+    if (dir->id == mount_.nodes.root() || mount_.client.metadata.leases.holdsNew(dir->id)) co_return State::kInPlace;
     const bool by_name = reachedByName(*dir);
     const bool quiet = quietSince(dir->id.shard(), kernel(dir).confirmedAt);
     if ((!by_name || quietSince(dir->dir.shard(), kernel(dir).confirmedAt)) && quiet) co_return State::kInPlace;
@@ -49,7 +49,7 @@ Task<DirectoryChecks::State> DirectoryChecks::stateOf(NodePtr dir) {
         (void)co_await checks.all();
         if (!moved) co_return State::kInPlace;
     }
-    const auto is = co_await mount_.client.metadata.getAttr(dir->id);
+    const auto is = co_await mount_.client.metadata.inodes.getAttr(dir->id);
     const bool removed = is ? is->nlink == 0 : is.code() == Code::NotFound;
     kernel(dir).confirmedAt = is && !removed && !moved ? now : 0;
     co_return removed ? State::kRemoved : moved ? State::kMoved : State::kInPlace;

@@ -31,7 +31,7 @@ bool Repeats::take(pid_t caller, const std::string& target) {
 Repeats& KernelCall::repeatsOf(const std::string& target) { return target.empty() ? mount.repeats : mount.linkRepeats; }
 
 bool KernelCall::hasOpen(const Node& node) const {
-    return callers::hasDescriptor(pid(), mount.client.metadata.snapshots().shownNumber(node.ino));
+    return callers::hasDescriptor(pid(), mount.client.metadata.snapshots.shownNumber(node.ino));
 }
 
 } // namespace skua::fuse

@@ -70,7 +70,7 @@ Task<bool> answersReachKernel(Mount& mount) {
 } // namespace
 
 Task<> Unlocking::prepare(NodePtr node, LockKind kind, Writers writers) {
-    if (kind == LockKind::kRange && mount_.client.metadata.locks().leased(node->id)) {
+    if (kind == LockKind::kRange && mount_.client.metadata.locks.leased(node->id)) {
         Deferred& deferred = deferred_[node->id];
         deferred.node = node;
         deferred.writers.processes.merge(writers.processes);
@@ -100,7 +100,7 @@ Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done)
         const auto written = co_await mount_.vfs.commits.makeDurable(node);
         // Later it would go over what the next program writes under its lock. A program that still has its lock may try again.
         const auto exclusive = [](const FileLock& lock) { return lock.type == LockType::kExclusive; };
-        const bool held = std::ranges::any_of(mount_.client.metadata.locks().of(node->id), exclusive);
+        const bool held = std::ranges::any_of(mount_.client.metadata.locks.of(node->id), exclusive);
         if (!written && !held) co_await mount_.vfs.commits.giveUp(node, written.error());
     }
     done->set();

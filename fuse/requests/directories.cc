@@ -29,7 +29,7 @@ Task<Result<>> readdir(Mount& mount, Request& request, Listing* listing, u64 off
         const NodePtr known = mount.nodes.find(item.inode);
         const NodePtr taken = plus && (known || mount.nodeLimit.admitsListed()) ? listing->take(item) : nullptr;
         fuse_entry_param e{}; // without a node it is but a name to the kernel
-        e.attr.st_ino = mount.client.metadata.snapshots().shownNumber(known ? known->ino : mount.nodes.inoOf(item.inode));
+        e.attr.st_ino = mount.client.metadata.snapshots.shownNumber(known ? known->ino : mount.nodes.inoOf(item.inode));
         e.attr.st_mode = typeOf(item.inode, item.attributes);
         if (taken) e = mount.entryOf(*taken);
         out.resize(out.size() + n);

@@ -23,10 +23,10 @@ Task<Result<>> lookup(Mount& mount, Request& request, u64 parent, std::string na
 // or this mount, has never seen by name. The kernel then looks up "." or "..".
 Task<Result<Attributes>> attributesByNumber(Mount& mount, NodePtr node, bool parent) {
     if (!node->id.wellFormed() && !client::isAlias(node->id)) co_return Error(Code::Stale, "no inode has this number");
-    auto found = co_await mount.client.metadata.getAttr(node->id);
+    auto found = co_await mount.client.metadata.inodes.getAttr(node->id);
     if (found && parent && node->id != mount.nodes.root()) {
         if (found->parent.none()) co_return Error(Code::Stale, "only a directory knows its parent");
-        found = co_await mount.client.metadata.getAttr(found->parent);
+        found = co_await mount.client.metadata.inodes.getAttr(found->parent);
     }
     // Removed, though kept as a past version: a name is needed for that one.
     if (found.code() == Code::NotFound || (found && found->nlink == 0 && node->uses.handles() == 0))

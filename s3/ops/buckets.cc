@@ -17,17 +17,17 @@ Task<Outcome<std::map<std::string, Wall>>> firstBuckets(Tree& tree, std::string 
     CO_TRY(const Described top, co_await tree.root());
     CO_TRY_OK(tree.need(top, kMayRead));
     std::map<std::string, Wall> first;
-    for (u64 cookie = 0;;) {
-        CO_TRY(const auto some, co_await tree.client.metadata.readDir(top.attributes.inode, cookie, 4096, true));
-        for (const auto& entry : some.entries) {
-            cookie = std::max(cookie, entry.cookie);
+    client::DirectoryPages pages(tree.client.metadata.inodes, top.attributes.inode, client::Detail::kAttributes, 4096);
+    while (!pages.ended()) {
+        CO_TRY(const auto entries, co_await pages.next());
+        for (const auto& entry : entries) {
             if (entry.inode.isDirectory() && entry.attributes && entry.name > after && entry.name.starts_with(prefix) &&
                 isUtf8(entry.name))
                 first[entry.name] = entry.attributes->birth;
             if (first.size() > most) first.erase(std::prev(first.end()));
         }
-        if (some.end || some.entries.empty()) co_return first;
     }
+    co_return first;
 }
 
 } // namespace

@@ -31,7 +31,7 @@ void KeyFeed::readKeyFile() {
 Task<Result<>> KeyFeed::ask() {
     const net::KeyVersion before = gate_.list().version;
     const registry::GetKeys request{before};
-    auto changes = co_await process_.client().metadata.caller().query(kRegistryGroup, request);
+    auto changes = co_await process_.client().metadata.caller.query(kRegistryGroup, request);
     if (!changes || !keys_.find(gate_.list().settings.generation)) readKeyFile();
     if (!changes) co_return changes.error();
     gate_.install(std::move(*changes));

@@ -60,7 +60,7 @@ Task<Outcome<std::optional<Described>>> Tree::find(Described dir, std::string na
 
 Task<Outcome<>> Tree::setXattr(InodeId inode, const char* name, std::string value) {
     Result<> done = Ok{};
-    if (value.empty()) done = co_await client.metadata.removeXattr(inode, name);
+    if (value.empty()) done = co_await client.metadata.inodes.removeXattr(inode, name);
     else done = co_await client::storeXattr(client.metadata, inode, name, value);
     if (done || done.code() == Code::NoAttribute) co_return Ok{};
     co_return done.error();
@@ -166,10 +166,9 @@ Task<> Tree::prune(const Trail& trail) {
 }
 
 Task<Outcome<bool>> Tree::isBare(InodeId dir) {
-    for (u64 cookie = 0;;) {
-        CO_TRY(const auto some, co_await client.metadata.readDir(dir, cookie, kBareAtOnce));
-        for (const auto& entry : some.entries) {
-            cookie = entry.cookie;
+    for (client::DirectoryPages pages(client.metadata.inodes, dir, client::Detail::kNames, kBareAtOnce); !pages.ended();) {
+        CO_TRY(const auto entries, co_await pages.next());
+        for (const auto& entry : entries) {
             if (!entry.inode.isDirectory()) co_return false;
             const auto below = co_await client::describe(client, entry.inode);
             if (below.code() == Code::NotFound) continue;
@@ -178,14 +177,14 @@ Task<Outcome<bool>> Tree::isBare(InodeId dir) {
             const auto bare = co_await isBare(entry.inode);
             if (bare ? !*bare : !bare.is(Why::NoSuchKey)) co_return bare;
         }
-        if (some.end || some.entries.empty()) co_return !writing_.contains(dir);
     }
+    co_return !writing_.contains(dir);
 }
 
 Task<Outcome<bool>> Tree::removeIfBare(Described parent, std::string name, Described dir) {
     CO_TRY_OK(needToRemove(parent, dir.attributes));
     for (bool end = dir.attributes.entries == 0; !end;) {
-        CO_TRY(const auto some, co_await client.metadata.readDir(dir.attributes.inode, 0, kBareAtOnce));
+        CO_TRY(const auto some, co_await client.metadata.inodes.readDir(dir.attributes.inode, 0, kBareAtOnce));
         if (!std::ranges::all_of(some.entries, [](const auto& entry) { return entry.inode.isDirectory(); })) co_return false;
         for (const auto& entry : some.entries) {
             const auto below = co_await client::describe(client, entry.inode);
@@ -209,7 +208,7 @@ Task<Outcome<bool>> Tree::removeIfBare(Described parent, std::string name, Descr
 Task<> Tree::endWriting(InodeId dir) {
     if (--writing_[dir] > 0) co_return Ok{};
     writing_.erase(dir);
-    (void)co_await client.metadata.hold(dir, true); // If this fails, the hold expires.
+    (void)co_await client.metadata.inodes.hold(dir, true); // If this fails, the hold expires.
     if (writing_.contains(dir)) (void)co_await hold(dir);
     co_return Ok{};
 }

@@ -69,7 +69,7 @@ public:
 
     // Between these calls, this client does not remove the directory. hold() keeps other clients from it, for a while.
     void beginWriting(InodeId dir) { writing_[dir]++; }
-    Task<Result<>> hold(InodeId inode) { return client.metadata.hold(inode); }
+    Task<Result<>> hold(InodeId inode) { return client.metadata.inodes.hold(inode); }
     Task<> endWriting(InodeId dir);
 
     client::Owner owner() const; // of new files; root, unless the key is squashed

@@ -22,7 +22,7 @@ Task<> keepHeld(Tree& tree, InodeId dir, Event& done) {
 Task<Outcome<std::optional<Attributes>>> streamInto(Tree& tree, InodeId dir, std::string name, Naming& naming,
                                                     UploadSource& source) {
     CO_TRY_OK(co_await tree.hold(dir));
-    const auto still = co_await tree.client.metadata.getAttr(dir);
+    const auto still = co_await tree.client.metadata.inodes.getAttr(dir);
     if (still ? still->nlink == 0 : still.code() == Code::NotFound) co_return std::optional<Attributes>();
     Event done;
     TaskGroup holding;
@@ -67,7 +67,7 @@ Task<Outcome<std::optional<Attributes>>> storeMarker(Tree& tree, const NewObject
     if (marked) marked = co_await tree.setXattr(dir, kTagsXattr, object.description.tagsValue());
     if (marked) marked = co_await tree.setKind(dir, Kind::kMarker);
     if (!marked && !marked.is(Why::NoSuchKey)) co_return marked.error();
-    const auto now = co_await tree.client.metadata.getAttr(dir);
+    const auto now = co_await tree.client.metadata.inodes.getAttr(dir);
     if (now ? now->nlink == 0 : now.code() == Code::NotFound) co_return std::optional<Attributes>();
     CO_TRY_OK(now);
     co_return std::optional(*now);

@@ -72,7 +72,7 @@ Task<Outcome<bool>> Walk::hasKey(Described dir, std::size_t depth) {
     if (kindOf(dir) != Kind::kImplicit) co_return true;
     if (own.entries == 0) co_return false;
     directories_++;
-    const auto some = co_await tree_.client.metadata.readDir(own.inode, 0, kProbed);
+    const auto some = co_await tree_.client.metadata.inodes.readDir(own.inode, 0, kProbed);
     if (some.code() == Code::NotFound) co_return false;
     CO_TRY_OK(some);
     for (const auto& listed : some->entries) {

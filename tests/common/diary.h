@@ -38,7 +38,7 @@ private:
     TreeReader(client::Client& client, Bytes bytes) : fs_(client), bytes_(bytes) {}
 
     Task<Result<std::string>> contentOf(Attributes a) {
-        if (S_ISLNK(a.mode)) co_return co_await fs_.metadata().readLink(a.inode);
+        if (S_ISLNK(a.mode)) co_return co_await fs_.metadata().inodes.readLink(a.inode);
         if (!a.inode.isFile()) co_return std::string();
         if (bytes_ == Bytes::kSkipped) co_return std::to_string(a.size);
         CO_TRY(const auto reader, co_await fs_.open(a.inode));
@@ -55,9 +55,9 @@ private:
         CO_TRY_AT(path, const std::string content, co_await contentOf(a));
         const char type = a.inode.isDirectory() ? 'd' : a.inode.isFile() ? 'f' : 'l';
         tree_[path] = fmt::format("{} {} {:o} {} {} {}", type, first.first->second, a.mode, a.uid, a.mtime.value, content);
-        CO_TRY(const auto names, co_await fs_.metadata().listXattr(a.inode));
+        CO_TRY(const auto names, co_await fs_.metadata().inodes.listXattr(a.inode));
         for (const std::string& name : names) {
-            CO_TRY(const std::string value, co_await fs_.metadata().getXattr(a.inode, name));
+            CO_TRY(const std::string value, co_await fs_.metadata().inodes.getXattr(a.inode, name));
             tree_[path] += fmt::format(" {}={}", name, value);
         }
         if (!a.inode.isDirectory()) co_return Ok{};
@@ -143,7 +143,7 @@ private:
         set.inode = file;
         CO_TRY(set.content, co_await writer.finish());
         set.reservation = writer.reservation();
-        CO_TRY_OK(co_await fs_.metadata().setContent(set, InodeId()));
+        CO_TRY_OK(co_await fs_.metadata().contents.setContent(set, InodeId()));
         fs_.client().committed(writer.id());
         co_return Ok{};
     }
@@ -178,13 +178,13 @@ private:
     Task<Result<>> changeAttributes(std::string path) {
         CO_TRY(const Attributes a, co_await fs_.stat(path, client::Follow::kNotLast));
         const std::string name = "user." + std::to_string(random_.below(2)), value = std::to_string(random_.below(100));
-        if (random_.oneIn(3)) co_return co_await fs_.metadata().setXattr(a.inode, name, value, shard::XattrMode::kAny);
-        if (random_.oneIn(3)) co_return co_await fs_.metadata().removeXattr(a.inode, name);
+        if (random_.oneIn(3)) co_return co_await fs_.metadata().inodes.setXattr(a.inode, name, value, shard::XattrMode::kAny);
+        if (random_.oneIn(3)) co_return co_await fs_.metadata().inodes.removeXattr(a.inode, name);
         shard::SetAttr set;
         set.inode = a.inode;
         set.uid = static_cast<u32>(random_.below(3));
         if (!S_ISLNK(a.mode)) set.mode = 0700 + static_cast<u32>(random_.below(0100));
-        CO_TRY_OK(co_await fs_.metadata().setAttr(set));
+        CO_TRY_OK(co_await fs_.metadata().inodes.setAttr(set));
         co_return Ok{};
     }
     Task<Result<>> addName(std::string file, std::string path) {
@@ -207,12 +207,12 @@ private:
         client::Metadata& metadata = fs_.metadata();
         const bool purge = random_.oneIn(3);
         if (one.kind == client::Version::Kind::kContent) {
-            if (purge) co_return co_await metadata.purgeContent(one.inode, one.until);
-            CO_TRY_OK(co_await metadata.restoreContent(one.inode, one.until, InodeId()));
+            if (purge) co_return co_await metadata.past.purgeContent(one.inode, one.until);
+            CO_TRY_OK(co_await metadata.past.restoreContent(one.inode, one.until, InodeId()));
         } else {
-            if (purge) co_return co_await metadata.purgeEntry(dir.inode, one.name, one.until);
+            if (purge) co_return co_await metadata.past.purgeEntry(dir.inode, one.name, one.until);
             const std::string name(1, static_cast<char>('a' + random_.below(5)));
-            CO_TRY_OK(co_await metadata.undelete(dir.inode, one.name, one.until, one.inode, dir.inode, name));
+            CO_TRY_OK(co_await metadata.past.undelete(dir.inode, one.name, one.until, one.inode, dir.inode, name));
         }
         co_return Ok{};
     }

@@ -264,7 +264,7 @@ private:
     Task<InodeId> makeVolume(ClientLife& life, int number) {
         const cdc::MakeVolume request{{kRoot, fmt::format("volume-{}", number)}, {}};
         for (;;) {
-            const auto made = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, request);
+            const auto made = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, request);
             if (made) co_return made->made.inode;
             if (made.code() != Code::NotSupported) world_.fail("no volume: " + made.error().message());
             co_await sleepFor(life.clock, 100 * kMillisecond); // the coordinator has not reached its level yet
@@ -280,7 +280,7 @@ private:
         }
         for (u32 i = 0; i <= workers(); i++) {
             const std::string name = i == 0 ? "shared" : "own-" + std::to_string(i);
-            auto root = co_await life.client.metadata.mkdir(top, name, 0755, client::Owner());
+            auto root = co_await life.client.metadata.names.mkdir(top, name, 0755, client::Owner());
             if (!root) world_.fail("mkdir " + name + ": " + root.error().message());
             std::vector<std::string> names{"a", "b", "c"};
             if (i != 0) names = {"d", "e", "f", "g", "h"};
@@ -394,7 +394,7 @@ private:
             Sleep nap(life.clock, kSecond);
             co_await nap;
             registry::GetMap get;
-            auto reply = co_await life.client.metadata.caller().query(kRegistryGroup, get);
+            auto reply = co_await life.client.metadata.caller.query(kRegistryGroup, get);
             if (!reply || !reply->map) continue;
             registry::ReplaceServer replace;
             for (const registry::ServerRow& row : reply->map->servers) {
@@ -402,7 +402,7 @@ private:
                 if (row.name == fresh) replace.with = row.id;
             }
             if (replace.with.value == 0) continue;
-            auto told = co_await life.client.metadata.caller().mutate(kRegistryGroup, replace);
+            auto told = co_await life.client.metadata.caller.mutate(kRegistryGroup, replace);
             done = told.has_value();
         }
         co_return Ok{};

@@ -46,7 +46,7 @@ struct Counts {
 
 // The blocks that spans have on the disk; those that are missing there are told.
 Task<Result<std::set<BlockId>>> referenced(cli::Client& client, u16 shard, u32 disk, const Blocks& there, Counts& counts) {
-    auto& shards = client.metadata.caller();
+    auto& shards = client.metadata.caller;
     const GroupId group = groupOf(ShardId{shard});
     std::set<BlockId> found;
     shard::ServiceContents ask;
@@ -88,7 +88,7 @@ Task<Result<std::set<BlockId>>> referenced(cli::Client& client, u16 shard, u32 d
 // What the shard says of blocks that no span has.
 Task<Result<>> judge(cli::Client& client, u16 shard, u32 disk, std::vector<BlockId> others, Counts& counts) {
     const GroupId group = groupOf(ShardId{shard});
-    auto& shards = client.metadata.caller();
+    auto& shards = client.metadata.caller;
     shard::TakeGarbage take;
     take.service = BlockServiceId{disk};
     take.limit = 4096;

@@ -108,7 +108,7 @@ Task<Result<TakenBackup>> backUp(Client& client, BackupWriter& file) {
 
 Task<Result<>> noteBackup(Client& client, Wall taken) {
     const backup::NoteBackup note{taken};
-    const auto noted = co_await client.metadata.caller().query(kRegistryGroup, note);
+    const auto noted = co_await client.metadata.caller.query(kRegistryGroup, note);
     // Below level 6 the registry cannot keep the time, and `skua status` does not show it.
     if (!noted && noted.code() != Code::NotSupported && noted.code() != Code::Invalid) co_return noted.error();
     co_return Ok{};

@@ -72,7 +72,7 @@ Task<Result<>> raiseLevel(Client& client, u64 backup, u32 needed) {
     for (int i = 0; i < kLevelLooks; i++) {
         CO_TRY(const u32 level, co_await look(client, backup));
         if (level >= needed) co_return Ok{};
-        const auto said = co_await client.metadata.caller().query(kRegistryGroup, finish);
+        const auto said = co_await client.metadata.caller.query(kRegistryGroup, finish);
         if (!said && said.code() != Code::Conflict) co_return said.error();
         co_await sleepFor(client.clock, 250 * kMillisecond);
     }
@@ -147,7 +147,7 @@ Task<Result<>> restore(Client& client, std::string path, Backup backup) {
         queries.add(group.group, backup::FinishRestore{id, group.parts, backup.head.taken, age, disks.seconds});
     }
     CO_TRY_OK(co_await queries.all());
-    CO_TRY_OK(co_await client.metadata.caller().query(kRegistryGroup, std::move(disks)));
+    CO_TRY_OK(co_await client.metadata.caller.query(kRegistryGroup, std::move(disks)));
     co_return Ok{};
 }
 

@@ -44,7 +44,7 @@ Task<Result<>> askShard(Asking& all, ShardId shard) {
             break;
         }
         request.lost = lostDisks(all.client.cluster, all.silent);
-        auto reply = co_await all.client.metadata.caller().query(groupOf(shard), request);
+        auto reply = co_await all.client.metadata.caller.query(groupOf(shard), request);
         if (!reply) {
             why = reply.code() == Code::Invalid ? "it runs an older release" : reply.error().message();
             break;

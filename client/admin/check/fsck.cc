@@ -18,7 +18,7 @@ std::string shardName(ShardId s) { return "shard " + std::to_string(s.value); }
 template <class R>
 Task<Result<std::optional<typename R::Reply>>> askNewer(Client& client, GroupId group, R request, std::string what, Fsck& found) {
     std::optional<typename R::Reply> known;
-    auto reply = co_await client.metadata.caller().query(group, request);
+    auto reply = co_await client.metadata.caller.query(group, request);
     if (reply) known = std::move(*reply);
     else if (reply.code() != Code::Invalid) co_return reply.error();
     else found.unjudged.insert(what + ": its server runs an older release");
@@ -30,7 +30,7 @@ Task<Result<>> look(Client& client, ShardId s, bool volumes, FsckJoin& join, std
     const GroupId group = groupOf(s);
     shard::Check check{{}, volumes};
     do {
-        CO_TRY(auto reply, co_await client.metadata.caller().query(group, check));
+        CO_TRY(auto reply, co_await client.metadata.caller.query(group, check));
         for (const auto& problem : reply.problems)
             if (problems.size() < FsckJoin::kMostFindings) problems.insert(shardName(s) + ": " + problem);
         for (const auto& fact : reply.facts)

@@ -15,7 +15,7 @@ Task<Result<>> report(Client& client, BlockServiceId disk, std::vector<BlockId> 
     for (const BlockId& id : blocks) reports[id.content.shard()].blocks.push_back(id);
     for (auto& [shard, bad] : reports) {
         bad.service = disk;
-        CO_TRY_OK(co_await client.metadata.caller().mutate(groupOf(shard), bad));
+        CO_TRY_OK(co_await client.metadata.caller.mutate(groupOf(shard), bad));
     }
     co_return Ok{};
 }
@@ -59,7 +59,7 @@ Task<Result<>> findMissingOf(Client& client, net::Pool& pool, Scrubbed& s, Conte
     ask.content = content;
     ask.limit = 64;
     for (bool more = true; more;) {
-        const auto spans = co_await client.metadata.caller().query(groupOf(content.shard()), ask);
+        const auto spans = co_await client.metadata.caller.query(groupOf(content.shard()), ask);
         if (spans.code() == Code::Stale) break; // it is gone by now
         CO_TRY_OK(spans);
         more = spans->more && !spans->spans.empty();
@@ -90,7 +90,7 @@ Task<Result<>> findMissing(Client& client, net::Pool& pool, Scrubbed& s) {
         ask.service = s.disk.row.id;
         ask.limit = 256;
         for (bool end = false; !end;) {
-            CO_TRY(const auto found, co_await client.metadata.caller().query(shard, ask));
+            CO_TRY(const auto found, co_await client.metadata.caller.query(shard, ask));
             end = found.end;
             for (const ContentId content : found.contents) {
                 ask.after = content;

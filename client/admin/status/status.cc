@@ -94,8 +94,8 @@ Task<nlohmann::json> askLastBackup(Client& client) {
 // The space is counted for files with the root directory's policy.
 Task<Result<client::FsSpace>> askRootSpace(Client& client) {
     limitRequests(client, kSpaceLimit);
-    CO_TRY_OK(co_await client.metadata.policyOf(client.metadata.root(), true));
-    const std::optional<client::FullSpan> span(client.metadata.lastPolicyOf(client.metadata.root()));
+    CO_TRY_OK(co_await client.metadata.policies.of(client.metadata.root(), true));
+    const std::optional<client::FullSpan> span(client.metadata.policies.lastOf(client.metadata.root()));
     co_return co_await client::askSpace(client, span);
 }
 
@@ -196,7 +196,7 @@ void judge(Client& client, registry::ClusterMap map, const Hints& hints, const H
     bool low = false;
     std::set<std::string> silent;  // failure domains
     std::vector<u32> without_room; // disks
-    const Policy& policy = client.metadata.lastPolicyOf(client.metadata.root());
+    const Policy& policy = client.metadata.policies.lastOf(client.metadata.root());
     const u32 span = geometry::maxSpan(policy);
     const u32 parity = std::min(geometry::choose(policy, 1).parity, geometry::choose(policy, span).parity);
     const u32 longest_block = geometry::blockLength(geometry::choose(policy, span), span);
@@ -286,7 +286,7 @@ Task<> addExpiringKeys(Client& client, net::Transport* servers, u32 own_version,
     if (own) ends.push_back(*own);
     if (servers) {
         net::GroupCaller caller(client.clock, *servers, client.cluster, ClientId{}, Random(client.options.seed),
-                                client.metadata.caller().limits());
+                                client.metadata.caller.limits());
         const registry::GetKeys all;
         const auto list = co_await caller.query(kRegistryGroup, all);
         if (list) {

@@ -232,7 +232,7 @@ Task<Result<std::vector<IoResult>>> IoBench::measure() {
     CO_TRY_OK(co_await reader_.client.start(30 * kSecond));
     CO_TRY(dir_, co_await makeBenchDir(writer_.fs, flags_.path));
     CO_TRY(const Attributes folder, co_await writer_.fs.stat(dir_));
-    CO_TRY(policy_, co_await writer_.client.metadata.policyOf(folder.inode));
+    CO_TRY(policy_, co_await writer_.client.metadata.policies.of(folder.inode));
     const u64 small = u64{flags_.small_kib} << 10;
     const Workload workloads[] = {
         {"sequential", "write", "write", kLargeOperation, &IoBench::writeLarge},

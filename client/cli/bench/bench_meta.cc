@@ -43,14 +43,14 @@ Task<Result<>> once(Run& run, InodeId dir, std::string name) {
     client::Metadata& m = run.client.metadata;
     const std::string& op = run.flags.op;
     if (op == "mkdir") {
-        CO_TRY_OK(co_await m.mkdir(dir, name, 0755, ourOwner()));
+        CO_TRY_OK(co_await m.names.mkdir(dir, name, 0755, ourOwner()));
     } else if (op == "stat") {
-        CO_TRY_OK(co_await m.lookup(dir, "target"));
+        CO_TRY_OK(co_await m.inodes.lookup(dir, "target"));
     } else if (op == "rename") {
         const InodeId whatever;
-        CO_TRY_OK(co_await m.rename(dir, name, dir, name + "r", whatever));
+        CO_TRY_OK(co_await m.names.rename(dir, name, dir, name + "r", whatever));
     } else if (op == "unlink") {
-        CO_TRY_OK(co_await m.unlink(dir, name));
+        CO_TRY_OK(co_await m.names.unlink(dir, name));
     } else {
         CO_TRY_OK(co_await create(run, dir, name, run.bytes));
     }

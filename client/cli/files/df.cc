@@ -25,7 +25,7 @@ struct DirectoryLimits {
 Task<Result<DirectoryLimits>> limitsAt(Client& client, std::string path) {
     CO_TRY(const client::Place place, co_await client::resolveExisting(client.metadata, path, client::Follow::kLast));
     const InodeId dir = place.isDirectory() ? place.attributes->inode : place.dir;
-    CO_TRY_AT(path, const auto policy, co_await client.metadata.policyOf(dir, true));
+    CO_TRY_AT(path, const auto policy, co_await client.metadata.policies.of(dir, true));
     DirectoryLimits limits{client::FullSpan(policy), {}};
     if (!policy.quota_root.none()) { CO_TRY(limits.quota, co_await client::quotaUse(client.metadata, policy.quota_root)); }
     co_return limits;

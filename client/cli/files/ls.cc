@@ -85,7 +85,7 @@ Task<> show(Client& client, const LsFlags& flags, const std::vector<client::List
     for (const auto& e : all) {
         std::string text = line(flags, e) + shownName(e.name);
         if (e.attributes && modeText(e.attributes->mode)[0] == 'l') {
-            auto target = co_await client.metadata.readLink(e.inode);
+            auto target = co_await client.metadata.inodes.readLink(e.inode);
             text += " -> " + (target ? shownName(*target) : std::string("?"));
         }
         print(text + "\n");

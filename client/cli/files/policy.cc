@@ -242,7 +242,7 @@ Task<Result<>> set(Client& client, std::string path, std::vector<std::string> se
     if (names_quota) enforced = co_await client::shardsKnowQuotas(client);
     const bool limited = own.quota_bytes != 0 || own.quota_entries != 0;
     if (enforced) own.quota_root = limited ? dir : InodeId{};
-    CO_TRY_AT(path, auto changed, co_await client.metadata.setPolicy(dir, own, enforced));
+    CO_TRY_AT(path, auto changed, co_await client::setPolicy(client.metadata, dir, own, enforced));
     if (as_json) {
         print(nlohmann::json{{"directories", changed}});
         co_return Ok{};

@@ -34,7 +34,7 @@ Task<int> stat(Client& client, const StatFlags& flags) {
         }
         print(fmt::format("  path {}\n  mode {} ({:04o})   uid {}   gid {}   links {}\n", shownName(place->path),
                           modeText(a.mode), a.mode & 07777, a.uid, a.gid, a.nlink));
-        const u64 inode = client.metadata.snapshots().shownNumber(a.inode.value);
+        const u64 inode = client.metadata.snapshots.shownNumber(a.inode.value);
         const std::string entries = a.inode.isDirectory() ? fmt::format("   entries {}", a.entries) : "";
         print(fmt::format("  size {}   stored {}{}\n inode {}   shard {}   content {}   generation {}\n", a.size, a.stored,
                           entries, inode, a.inode.shard().value, a.content.value, a.generation.value));

@@ -22,7 +22,7 @@ bool inANamespace(const std::string& name) {
 
 Task<Result<>> get(FileSystem& fs, std::string path, const XattrFlags& flags) {
     CO_TRY(const Attributes file, co_await fs.stat(path));
-    CO_TRY_AT(path + " " + flags.name, auto value, co_await fs.metadata().getXattr(file.inode, flags.name));
+    CO_TRY_AT(path + " " + flags.name, auto value, co_await fs.metadata().inodes.getXattr(file.inode, flags.name));
     if (flags.json) print(nlohmann::json{{"name", flags.name}, {"value", value}});
     else print(value + "\n");
     co_return Ok{};
@@ -46,7 +46,7 @@ Task<Result<>> list(FileSystem& fs, std::string path, const XattrFlags& flags) {
 
 Task<Result<>> removeOne(FileSystem& fs, std::string path, const XattrFlags& flags) {
     CO_TRY(const Attributes file, co_await fs.stat(path));
-    CO_TRY_OK_AT(path + " " + flags.name, co_await fs.metadata().removeXattr(file.inode, flags.name));
+    CO_TRY_OK_AT(path + " " + flags.name, co_await fs.metadata().inodes.removeXattr(file.inode, flags.name));
     co_return Ok{};
 }
 

@@ -106,11 +106,10 @@ Task<Result<>> Copier::one(std::string source, std::string target) {
     if (!refusal.empty()) {
         failures_.emplace_back(refusal);
     } else if (directory) {
-        co_await tree(job, 0, false);
+        co_return co_await tree(job, 0);
     } else {
         tally_.bytes_total += job.attributes.size;
-        co_await jobs_.acquire();
-        tasks_.spawn(file(job));
+        co_await start(job, 0);
     }
     co_return Ok{};
 }
@@ -134,19 +133,28 @@ Task<Result<Traits>> Copier::traitsOf(Job job) {
     co_return Traits{job.attributes, std::move(xattrs)};
 }
 
-// The coroutines for each kind of file are noinline. Otherwise clang makes all their frames a part of this one, which is then too
-// large for the allocator's cache.
-Task<> Copier::file(Job job) {
-    struct stat st;
-    if (options_.update && !job.toSkua() && (S_ISREG(job.attributes.mode) ? stat : lstat)(job.target.c_str(), &st) == 0)
-        job.there = attributesOf(st);
-    const auto done = co_await fileOrLink(std::move(job));
+Task<> Copier::start(Job job, u32 depth) {
+    if (S_ISDIR(job.attributes.mode)) return walker_.descend(tasks_, goOnAfter(tree(std::move(job), depth)));
+    return walker_.visit(tasks_, goOnAfter(file(std::move(job))));
+}
+
+Task<Result<>> Copier::goOnAfter(Walker::Work work) {
+    const auto done = co_await std::move(work);
     if (!done) failed(done.error());
-    jobs_.release();
     co_return Ok{};
 }
 
-// Later names of a source wait for the first one, which has its permit already.
+// The coroutines for each kind of file are noinline. Otherwise clang makes all their frames a part of this one, which is then too
+// large for the allocator's cache.
+Task<Result<>> Copier::file(Job job) {
+    struct stat st;
+    if (options_.update && !job.toSkua() && (S_ISREG(job.attributes.mode) ? stat : lstat)(job.target.c_str(), &st) == 0)
+        job.there = attributesOf(st);
+    CO_TRY_OK(co_await fileOrLink(std::move(job)));
+    co_return Ok{};
+}
+
+// Later names of a source wait for the first one, which has its turn already.
 Task<Result<InodeId>> Copier::fileOrLink(Job job) {
     const bool changed_since = options_.update && job.there && job.there->mtime > job.attributes.mtime;
     const bool linked = job.attributes.nlink > 1 && (options_.recursive || S_ISREG(job.attributes.mode));

@@ -18,6 +18,7 @@
 #include "client/tree/copy/local_files.h"
 #include "client/tree/copy/local_source.h"
 #include "client/tree/walk.h"
+#include "client/tree/walker.h"
 
 namespace skua::client {
 
@@ -57,22 +58,23 @@ private:
     // A source and where it goes: exactly there, no directory is appended any more.
     Task<Result<>> one(std::string source, std::string target);
     Task<Result<>> fromStdin(std::string target);
-    // Anything but a directory. The caller has acquired a permit of `jobs_`.
-    Task<> file(Job job);
+    // Starts to copy a file, or a directory with all that is in it.
+    Task<> start(Job job, u32 depth);
+    Task<Result<>> goOnAfter(Walker::Work work); // notes its failure, and returns Ok
+    Task<Result<>> file(Job job);                // anything but a directory
     // These give the copy's inode if it is in skua.
     Task<Result<InodeId>> fileOrLink(Job job);
     Task<Result<InodeId>> copyUnlessCurrent(Job job);
     Task<Result<Traits>> traitsOf(Job job);
 
     // --- directories -----------------------------------------------------------------------------------
-    Task<> tree(Job job, u32 depth, bool lane);
-    Task<Result<>> treeNow(Job job, u32 depth);
+    Task<Result<>> tree(Job job, u32 depth);
     Task<Result<std::vector<Job>>> jobsIn(Job job, InodeId made);
     Task<Result<InodeId>> makeRemoteDir(Job job);
     Task<Result<>> mergeRemoteDir(Job job, Traits traits, Attributes there);
     Task<Result<>> makeLocalDir(Job job);
     Task<> finishDirs();
-    Task<> finishDir(std::size_t n); // The caller has acquired a permit of `jobs_`.
+    Task<Result<>> finishDir(std::size_t n);
 
     // --- into skua -------------------------------------------------------------------------------------
     Task<Result<Traits>> traitsInSkua(Job job);
@@ -108,8 +110,7 @@ private:
     const CopyOptions options_;
     Tally& tally_;
     BufferPool buffers_{kLocalBuffer, 8};
-    Semaphore jobs_{options_.jobs};
-    Semaphore lanes_{16}; // directories walked at a time
+    Walker walker_{16, options_.jobs};
     TaskGroup tasks_;
     std::vector<LateDir> late_;
     std::map<std::pair<u64, u64>, FirstName> linked_;

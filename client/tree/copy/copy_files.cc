@@ -104,7 +104,7 @@ Task<Result<>> Copier::otherOut(Job job) {
     const Attributes& a = job.attributes;
     CO_TRY(const Traits traits, co_await traitsOf(job));
     std::string text;
-    if (S_ISLNK(a.mode)) { CO_TRY_AT(job.source, text, co_await metadata_.readLink(a.inode)); }
+    if (S_ISLNK(a.mode)) { CO_TRY_AT(job.source, text, co_await metadata_.inodes.readLink(a.inode)); }
     const char* const path = job.target.c_str();
     ::unlink(path);
     if ((S_ISLNK(a.mode) ? ::symlink(text.c_str(), path) : ::mknod(path, (a.mode & S_IFMT) | 0600, a.device)) != 0)

@@ -25,7 +25,7 @@ Task<Result<Traits>> Copier::traitsInSkua(Job job) {
     Owner owner{root_ ? a.uid : options_.creator.owner.uid, keeps_group ? a.gid : options_.creator.owner.gid};
     Attributes dir;
     if (!root_ && (inherits || !keeps_group)) {
-        CO_TRY_AT(job.target, dir, co_await metadata_.getAttr(job.dir));
+        CO_TRY_AT(job.target, dir, co_await metadata_.inodes.getAttr(job.dir));
         if (dir.mode & S_ISGID) owner.gid = dir.gid;
     }
     if (inherits && (dir.mode & S_ISGID) && a.gid != dir.gid) {
@@ -89,7 +89,7 @@ Task<Result<Traits>> Copier::traitsInSkua(Job job) {
     if (S_ISSOCK(job.attributes.mode) && !job.fromSkua())
         co_return pathError(Code::NotSupported, job.source + " is a socket, which cannot be copied");
     if (S_ISLNK(job.attributes.mode) && job.fromSkua()) {
-        CO_TRY_AT(job.source, text, co_await metadata_.readLink(job.attributes.inode));
+        CO_TRY_AT(job.source, text, co_await metadata_.inodes.readLink(job.attributes.inode));
     } else if (S_ISLNK(job.attributes.mode)) {
         text.resize(4096);
         const ssize_t n = ::readlink(job.source.c_str(), text.data(), text.size());
@@ -102,11 +102,11 @@ Task<Result<Traits>> Copier::traitsInSkua(Job job) {
     Result<Attributes> made = Code::Exists;
     for (int attempt = 0; attempt < 2 && made.code() == Code::Exists; attempt++) {
         if (attempt > 0) {
-            const auto gone = co_await metadata_.unlink(job.dir, job.name);
+            const auto gone = co_await metadata_.names.unlink(job.dir, job.name);
             if (!gone && gone.code() != Code::NotFound) co_return withPath(gone.error(), job.target);
         }
-        if (S_ISLNK(a.mode)) made = co_await metadata_.symlink(job.dir, job.name, text, owner);
-        else made = co_await metadata_.makeNode(job.dir, job.name, a.mode & ~077u, a.device, owner);
+        if (S_ISLNK(a.mode)) made = co_await metadata_.names.symlink(job.dir, job.name, text, owner);
+        else made = co_await metadata_.names.makeNode(job.dir, job.name, a.mode & ~077u, a.device, owner);
     }
     if (!made) co_return withPath(made.error(), job.target);
     CO_TRY_OK_AT(job.target, co_await setTraits(made->inode, traits));
@@ -121,22 +121,22 @@ Task<Result<>> Copier::setTraits(InodeId inode, Traits traits) {
     if (!S_ISLNK(traits.attributes.mode)) set.mode = traits.attributes.mode & 07777;
     set.atime = traits.attributes.atime;
     set.mtime = traits.attributes.mtime;
-    CO_TRY_OK(co_await metadata_.setAttr(set));
+    CO_TRY_OK(co_await metadata_.inodes.setAttr(set));
     co_return Ok{};
 }
 
 // A file that is in the way is replaced in one step.
 Task<Result<>> Copier::linkIn(Job job, InodeId first) {
-    const auto linked = co_await metadata_.link(first, job.dir, job.name);
+    const auto linked = co_await metadata_.names.link(first, job.dir, job.name);
     if (linked) co_return Ok{};
     if (linked.code() != Code::Exists) co_return linked.error();
-    CO_TRY(const Entry there, co_await metadata_.lookup(job.dir, job.name));
+    CO_TRY(const Entry there, co_await metadata_.inodes.lookup(job.dir, job.name));
     if (there.inode == first) co_return Ok{};
     const std::string between = ".skua-" + toHex(randomFromKernel());
-    CO_TRY_OK(co_await metadata_.link(first, job.dir, between));
-    const auto moved = co_await metadata_.rename(job.dir, between, job.dir, job.name, first);
+    CO_TRY_OK(co_await metadata_.names.link(first, job.dir, between));
+    const auto moved = co_await metadata_.names.rename(job.dir, between, job.dir, job.name, first);
     if (moved) co_return Ok{};
-    (void)co_await metadata_.unlink(job.dir, between, first);
+    (void)co_await metadata_.names.unlink(job.dir, between, first);
     co_return moved.error();
 }
 

@@ -31,14 +31,7 @@ Result<std::vector<std::string>> namesIn(const std::string& dir) {
 
 } // namespace
 
-Task<> Copier::tree(Job job, u32 depth, bool lane) {
-    const auto done = co_await treeNow(std::move(job), depth);
-    if (!done) failed(done.error());
-    if (lane) lanes_.release();
-    co_return Ok{};
-}
-
-Task<Result<>> Copier::treeNow(Job job, u32 depth) {
+Task<Result<>> Copier::tree(Job job, u32 depth) {
     if (depth > kMaxDepth) co_return pathError(Code::TooLarge, job.source + " is nested too deeply");
     InodeId made;
     if (job.toSkua()) {
@@ -57,15 +50,7 @@ Task<Result<>> Copier::treeNow(Job job, u32 depth) {
             }
             below.takeSource(st);
         }
-        if (!S_ISDIR(below.attributes.mode)) {
-            co_await jobs_.acquire();
-            tasks_.spawn(file(std::move(below)));
-        } else if (lanes_.free() > 0) {
-            co_await lanes_.acquire();
-            tasks_.spawn(tree(std::move(below), depth + 1, true));
-        } else {
-            co_await tree(std::move(below), depth + 1, false);
-        }
+        co_await start(std::move(below), depth + 1);
     }
     co_return Ok{};
 }
@@ -106,7 +91,7 @@ Task<Result<InodeId>> Copier::makeRemoteDir(Job job) {
     const Access access{{a.uid, a.gid}, a.mode & 07777, traits.xattrs};
     auto made = co_await makeDirectory(metadata_, job.dir, job.name, access);
     if (made.code() == Code::Exists) {
-        CO_TRY_AT(job.target, const auto there, co_await metadata_.lookup(job.dir, job.name));
+        CO_TRY_AT(job.target, const auto there, co_await metadata_.inodes.lookup(job.dir, job.name));
         if (!there.inode.isDirectory()) co_return pathError(Code::NotDirectory, job.target + " exists, but is not a directory");
         CO_TRY_OK_AT(job.target, co_await mergeRemoteDir(job, traits, there.attributes));
         made = there.attributes;
@@ -144,14 +129,14 @@ Task<Result<>> Copier::mergeRemoteDir(Job job, Traits traits, Attributes there) 
         set.mode = mode & ~077u;
         set.uid = wanted.uid;
         set.gid = wanted.gid;
-        CO_TRY_OK(co_await metadata_.setAttr(set));
+        CO_TRY_OK(co_await metadata_.inodes.setAttr(set));
         traits.xattrs = acls(traits.xattrs);
         const u32 whole = std::exchange(traits.attributes.mode, S_IFDIR | mode);
         CO_TRY_OK(co_await setTraits(there.inode, traits));
         traits.attributes.mode = whole;
     } else if (mode != (there.mode & 07777)) {
         set.mode = mode;
-        CO_TRY_OK(co_await metadata_.setAttr(set));
+        CO_TRY_OK(co_await metadata_.inodes.setAttr(set));
     }
     if (mode != (wanted.mode & 07777) || !(same_users || adopts))
         unkept_.add(job.target, "the owner, mode or ACL", "the directory exists, and a copy gives nobody more access to it");
@@ -183,19 +168,16 @@ Task<> Copier::finishDirs() {
         if (dir.inode.none()) {
             if (auto done = applyLocally(dir.traits, {dir.path, dir.path}, unkept_); !done) failed(done.error());
         } else if (!hopeless_) {
-            co_await jobs_.acquire();
-            tasks_.spawn(finishDir(i - 1));
+            co_await walker_.visit(tasks_, goOnAfter(finishDir(i - 1)));
         }
     }
     co_await tasks_.all();
     co_return Ok{};
 }
 
-Task<> Copier::finishDir(std::size_t n) {
+Task<Result<>> Copier::finishDir(std::size_t n) {
     const Attributes& a = late_[n].traits.attributes;
-    const auto done = co_await fs_.utimes(late_[n].inode, a.atime, a.mtime);
-    if (!done) failed(withPath(done.error(), late_[n].path));
-    jobs_.release();
+    CO_TRY_OK_AT(late_[n].path, co_await fs_.utimes(late_[n].inode, a.atime, a.mtime));
     co_return Ok{};
 }
 

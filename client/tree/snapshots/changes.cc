@@ -79,7 +79,7 @@ Changes::Changes(store::Kv& kv, u8 first_slot)
 
 Task<> Changes::addShard(Client& client, ShardId shard, shard::DiffSnapshots request, bool backwards, Result<>& outcome) {
     while (outcome) {
-        auto reply = co_await client.metadata.caller().query(groupOf(shard), request);
+        auto reply = co_await client.metadata.caller.query(groupOf(shard), request);
         if (!reply) outcome = reply.error();
         if (!reply) break;
         for (shard::EntryChange& one : reply->entries) {

@@ -25,7 +25,7 @@ Task<Result<Xattrs>> storedXattrsOf(Metadata& metadata, shard::DirEntry entry) {
     }
     CO_TRY(const auto names, co_await xattrNamesOf(metadata, entry.inode));
     for (const std::string& name : names) {
-        CO_TRY(std::string value, co_await metadata.getXattr(entry.inode, name));
+        CO_TRY(std::string value, co_await metadata.inodes.getXattr(entry.inode, name));
         all.push_back({name, std::move(value)});
     }
     co_return all;
@@ -40,7 +40,7 @@ Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& 
     for (;;) {
         CO_TRY(set.content, co_await writer.finish());
         set.reservation = writer.reservation();
-        const auto done = co_await client.metadata.setContent(set, dir);
+        const auto done = co_await client.metadata.contents.setContent(set, dir);
         if (done) client.committed(writer.id());
         if (done.code() != Code::Expired) co_return done;
         CO_TRY(const bool again, co_await writer.renew());
@@ -118,15 +118,15 @@ Task<Result<Attributes>> FileCopies::create(InodeId dir, shard::DirEntry from) {
     const Attributes a = *from.attributes;
     const Owner owner{a.uid, a.gid};
     Metadata& metadata = target_.metadata();
-    if (a.inode.isDirectory()) co_return co_await metadata.mkdir(dir, from.name, 0700, owner);
+    if (a.inode.isDirectory()) co_return co_await metadata.names.mkdir(dir, from.name, 0700, owner);
     Result<Attributes> made = Code::Invalid;
     if (a.inode.isFile()) {
         made = co_await createFile(dir, from);
     } else if (S_ISLNK(a.mode)) {
-        CO_TRY(const std::string target, co_await source_.metadata().readLink(a.inode));
-        made = co_await metadata.symlink(dir, from.name, target, owner);
+        CO_TRY(const std::string target, co_await source_.metadata().inodes.readLink(a.inode));
+        made = co_await metadata.names.symlink(dir, from.name, target, owner);
     } else {
-        made = co_await metadata.makeNode(dir, from.name, a.mode, a.device, owner);
+        made = co_await metadata.names.makeNode(dir, from.name, a.mode, a.device, owner);
     }
     CO_TRY_OK(made);
     tally_.files++;
@@ -137,7 +137,7 @@ Task<Result<Attributes>> FileCopies::create(InodeId dir, shard::DirEntry from) {
 }
 
 Task<Result<Attributes>> FileCopies::replace(InodeId dir, InodeId to, Source& bytes, std::optional<Wall> mtime) {
-    CO_TRY(const Policy policy, co_await target_.metadata().policyOf(dir));
+    CO_TRY(const Policy policy, co_await target_.metadata().policies.of(dir));
     FileWriter writer(target_.client(), policy, to.shard());
     const auto done = co_await setContent(target_.client(), writer, bytes, dir, to, mtime);
     if (!done) co_await writer.giveUp();
@@ -217,7 +217,7 @@ Task<Result<>> FileCopies::readRanges(InodeId dir, Attributes from, InodeId to, 
     Edit empty;
     empty.inode = to;
     empty.size = from.size;
-    CO_TRY(empty.policy, co_await target_.metadata().policyOf(dir));
+    CO_TRY(empty.policy, co_await target_.metadata().policies.of(dir));
     CO_TRY(const auto reader, co_await source_.open(from.inode));
     if (ranges.count() != 1 || ranges.begin()->second != from.size) reader->setReadAhead(0); // It would fetch unwanted bytes.
     Edit edit = empty;
@@ -253,13 +253,13 @@ Task<Result<>> FileCopies::copyTraits(shard::DirEntry from, shard::DirEntry to) 
     CO_TRY(const Xattrs wanted, co_await storedXattrsOf(source_.metadata(), from));
     CO_TRY(const Xattrs there, co_await storedXattrsOf(metadata, to));
     for (const Xattr& one : there) // first, because all of them together have a limit
-        if (std::ranges::count(wanted, one) == 0) { CO_TRY_OK(co_await metadata.removeXattr(to.inode, one.name)); }
+        if (std::ranges::count(wanted, one) == 0) { CO_TRY_OK(co_await metadata.inodes.removeXattr(to.inode, one.name)); }
     for (const Xattr& one : wanted)
         if (std::ranges::count(there, one) == 0) { CO_TRY_OK(co_await storeXattr(metadata, to.inode, one.name, one.value)); }
     const Attributes &a = *from.attributes, &b = *to.attributes;
     if (sameAttributes(a, b)) co_return Ok{};
     const shard::SetAttr set{to.inode, a.mode & 07777, a.uid, a.gid, a.atime, a.mtime};
-    CO_TRY_OK(co_await metadata.setAttr(set));
+    CO_TRY_OK(co_await metadata.inodes.setAttr(set));
     co_return Ok{};
 }
 

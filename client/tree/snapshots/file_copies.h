@@ -4,8 +4,8 @@
 #pragma once
 
 #include "client/data/ranges.h"
-#include "client/tree/directory_pages.h"
 #include "client/tree/snapshots/copy_progress.h"
+#include "client/tree/snapshots/paired_pages.h"
 #include "client/tree/snapshots/snapshots.h"
 #include "client/tree/walk.h"
 

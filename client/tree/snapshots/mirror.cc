@@ -102,7 +102,7 @@ Task<Result<>> Mirror::checkTarget(SnapshotList list, bool interrupted) {
         if (changes.empty()) co_return changes.intact();
         co_return needsOverwrite(to_, "has changed since its snapshot " + copy.name + " (`skua snapshot diff` shows how)");
     }
-    CO_TRY_AT(to_.path, const Attributes top, co_await target_.metadata.getAttr(to_.top()));
+    CO_TRY_AT(to_.path, const Attributes top, co_await target_.metadata.inodes.getAttr(to_.top()));
     if (top.entries == 0) co_return Ok{};
     co_return needsOverwrite(to_, "has files that are no copy of this source");
 }

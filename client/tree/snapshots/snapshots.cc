@@ -1,6 +1,6 @@
 #include "client/tree/snapshots/snapshots.h"
 
-#include "client/tree/directory_pages.h"
+#include "client/meta/directory_pages.h"
 #include "client/tree/volumes.h"
 #include "client/vfs/paths/path_error.h"
 #include "core/data/names.h"
@@ -10,25 +10,19 @@ namespace skua::client {
 
 namespace {
 
-constexpr int kAttempts = 4, kLevelLooks = 100;
+constexpr int kAttempts = 4;
 constexpr u64 kLookAgain = 200 * kMillisecond;
 
-// A new cluster reaches its level a few seconds after its start.
 template <class Request>
-Task<Result<typename Request::Reply>> sendPatiently(Client& client, Request request) {
-    for (int look = 1;; look++) {
-        auto reply = co_await client.metadata.leases().mutate(kCoordinatorGroup, request);
-        client.metadata.snapshots().forgetNames(request.volume);
-        if (reply.code() != Code::NotSupported || look == kLevelLooks) co_return reply;
-        const bool soon = co_await client.metadata.features().comesSoon(Feature::kSnapshots);
-        if (!soon) co_return reply;
-        co_await sleepFor(client.clock, kLookAgain);
-    }
+Task<Result<typename Request::Reply>> changeSnapshots(Client& client, Request request) {
+    auto reply = co_await client.metadata.coordinate(Feature::kSnapshots, request);
+    client.metadata.snapshots.forgetNames(request.volume);
+    co_return reply;
 }
 
 Task<> askShard(Client& client, ShardId shard, InodeId volume, SnapshotState& state, Result<>& outcome) {
     const shard::GetSnapshots request{volume};
-    const auto reply = co_await client.metadata.caller().query(groupOf(shard), request);
+    const auto reply = co_await client.metadata.caller.query(groupOf(shard), request);
     if (!reply) {
         if (reply.code() != Code::NotSupported) outcome = reply.error();
         co_return Ok{};
@@ -46,7 +40,7 @@ Task<Result<VolumeRef>> findVolume(Client& client, std::string path) {
     const shard::GetVolumeOf request{place.attributes->inode};
     const Error other(Code::Invalid, place.path + " is not a volume; use /, or one that `skua volume list` shows");
     if (isAlias(request.inode)) co_return other;
-    const auto in = co_await client.metadata.caller().query(groupOf(request.inode.shard()), request);
+    const auto in = co_await client.metadata.caller.query(groupOf(request.inode.shard()), request);
     if (in.code() == Code::NotSupported || in.code() == Code::Invalid)
         co_return Error(Code::NotSupported,
                         "snapshots need level 11; `skua admin upgrade` says how to raise the cluster's level");
@@ -68,7 +62,7 @@ Task<Result<SnapshotInfo>> createSnapshot(Client& client, VolumeRef volume, std:
     CO_TRY_OK_AT(path, checkName(name));
     const cdc::CreateSnapshot request{volume.id, name, note};
     for (int attempt = 1;; attempt++) {
-        const auto made = co_await sendPatiently(client, request);
+        const auto made = co_await changeSnapshots(client, request);
         if (made) co_return made;
         if (made.code() != Code::Conflict) co_return withPath(made.error(), path);
         if (attempt == kAttempts)
@@ -90,13 +84,13 @@ Task<Result<>> deleteSnapshot(Client& client, VolumeRef volume, std::string name
     const std::string path = joinPath(joinPath(volume.path, kSnapshotsName), name);
     CO_TRY_OK_AT(path, checkName(name));
     const cdc::DeleteSnapshot request{volume.id, name};
-    CO_TRY_OK_AT(path, co_await sendPatiently(client, request));
+    CO_TRY_OK_AT(path, co_await changeSnapshots(client, request));
     co_return Ok{};
 }
 
 Task<Result<SnapshotList>> listSnapshots(Client& client, VolumeRef volume) {
     const cdc::ListSnapshots request{volume.id};
-    CO_TRY_AT(volume.path, SnapshotList list, co_await client.metadata.caller().query(kCoordinatorGroup, request));
+    CO_TRY_AT(volume.path, SnapshotList list, co_await client.metadata.caller.query(kCoordinatorGroup, request));
     co_return list;
 }
 
@@ -110,7 +104,7 @@ Task<Result<SnapshotInfo>> findSnapshot(Client& client, VolumeRef volume, std::s
 
 Task<Result<>> setSchedule(Client& client, VolumeRef volume, ScheduleChange change) {
     change.volume = volume.id;
-    CO_TRY_OK_AT(volume.path, co_await sendPatiently(client, change));
+    CO_TRY_OK_AT(volume.path, co_await changeSnapshots(client, change));
     co_return Ok{};
 }
 
@@ -134,7 +128,7 @@ Task<bool> hasSnapshots(Metadata& metadata, std::string path) {
     for (;; path.resize(std::max<std::size_t>(path.rfind('/'), 1))) {
         const auto place = co_await resolveExisting(metadata, path, Follow::kLast);
         if (place && place->isDirectory()) {
-            const auto index = co_await metadata.snapshots().indexOf(place->attributes->inode);
+            const auto index = co_await metadata.snapshots.indexOf(place->attributes->inode);
             co_return index.has_value();
         }
         if (path.size() <= 1 || !path.starts_with('/')) co_return false;
@@ -152,17 +146,15 @@ Task<Result<InodeId>> directoryInSnapshot(Metadata& metadata, std::string path) 
 Task<Result<std::optional<Attributes>>> SnapshotTree::find(InodeId inode) const {
     std::optional<Attributes> found;
     if (inode.none() || inode.shard().value >= shards_) co_return found;
-    const auto asked = co_await client.metadata.getAttr(alias(inode));
+    const auto asked = co_await client.metadata.inodes.getAttr(alias(inode));
     if (asked.code() != Code::NotFound) { CO_TRY(found, asked); }
     co_return found;
 }
 
 Task<Result<std::vector<shard::DirEntry>>> entriesOf(Metadata& metadata, InodeId dir) {
     std::vector<shard::DirEntry> all;
-    for (DirectoryPages pages(metadata, dir); !pages.ended();) {
-        CO_TRY(auto entries, co_await pages.next());
-        std::ranges::move(entries, std::back_inserter(all));
-    }
+    DirectoryPages pages(metadata.inodes, dir, Detail::kXattrs);
+    CO_TRY_OK(co_await pages.rest(all));
     co_return all;
 }
 

@@ -55,10 +55,10 @@ public:
         : client(client), scope_{volume.id, snapshot.id, volume.top()}, shards_(snapshot.shards) {}
 
     InodeId top() const { return scope_.top; }
-    InodeId alias(InodeId inode) const { return client.metadata.snapshots().aliasOf(scope_, inode); }
+    InodeId alias(InodeId inode) const { return client.metadata.snapshots.aliasOf(scope_, inode); }
     template <class Id>
     Id real(Id alias) const {
-        return client.metadata.snapshots().realOf(alias);
+        return client.metadata.snapshots.realOf(alias);
     }
     // None: the snapshot does not have it.
     Task<Result<std::optional<Attributes>>> find(InodeId inode) const;

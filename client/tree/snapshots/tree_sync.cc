@@ -19,7 +19,7 @@ shard::DirEntry entryOf(const std::string& name, const Attributes& a) { return {
 
 Task<Result<std::optional<std::string>>> nameOfEntry(Metadata& metadata, InodeId dir, InodeId inode) {
     std::optional<std::string> name;
-    for (DirectoryPages pages(metadata, dir); !pages.ended() && !name;) {
+    for (DirectoryPages pages(metadata.inodes, dir, Detail::kXattrs); !pages.ended() && !name;) {
         CO_TRY(const auto entries, co_await pages.next());
         if (const auto found = std::ranges::find(entries, inode, &shard::DirEntry::inode); found != entries.end())
             name = found->name;
@@ -39,22 +39,9 @@ TreeSync::TreeSync(const SnapshotTree& source, Client& target, VolumeRef volume,
       copies_(source.client, target, options_.bytes_per_s, options_.sizes.edit, tally),
       toPlace_(scratch, kSlot) {}
 
-// A directory waits for what is in it, so it runs in its parent's task if all permits are taken.
-Task<> TreeSync::start(TaskGroup& group, Task<Result<>> work, bool directory) {
-    Semaphore& permits = directory ? directories_ : files_;
-    if (directory && permits.free() == 0) co_return co_await finish(std::move(work), nullptr);
-    co_await permits.acquire();
-    group.spawn(finish(std::move(work), &permits));
-    co_return Ok{};
-}
-
-Task<> TreeSync::finish(Task<Result<>> work, Semaphore* permits) {
-    if (outcome_) {
-        const Result<> done = co_await std::move(work);
-        if (outcome_) outcome_ = done;
-    }
-    if (permits) permits->release();
-    co_return Ok{};
+Task<> TreeSync::startPlacing(TaskGroup& group, Pair pair) {
+    if (pair.wanted->inode.isDirectory()) return walker_.descend(group, place(std::move(pair)));
+    return walker_.visit(group, place(std::move(pair)));
 }
 
 shard::ContentVersion TreeSync::versionOf(const Entry& wanted) const {
@@ -64,7 +51,7 @@ shard::ContentVersion TreeSync::versionOf(const Entry& wanted) const {
 // None: it is removed.
 Task<Result<std::optional<TreeSync::Entry>>> TreeSync::inTarget(InodeId inode) {
     std::optional<Entry> found;
-    const auto now = co_await target_.metadata().getAttr(inode);
+    const auto now = co_await target_.metadata().inodes.getAttr(inode);
     if (now.code() == Code::NotFound) co_return found;
     CO_TRY_OK(now);
     if (now->nlink > 0) found = entryOf("", *now);
@@ -72,12 +59,12 @@ Task<Result<std::optional<TreeSync::Entry>>> TreeSync::inTarget(InodeId inode) {
 }
 
 Task<Result<InodeId>> TreeSync::stagingFor(InodeId dir) {
-    CO_TRY(const Policy policy, co_await target_.metadata().policyOf(dir));
+    CO_TRY(const Policy policy, co_await target_.metadata().policies.of(dir));
     const InodeId parent = policy.quota_root.none() ? volume_.top() : policy.quota_root;
     const Owner root;
     Result<Attributes> made = Code::Exists;
     co_await makingStaging_.acquire();
-    if (!staging_.contains(parent)) made = co_await target_.metadata().mkdir(parent, options_.staging, 0700, root);
+    if (!staging_.contains(parent)) made = co_await target_.metadata().names.mkdir(parent, options_.staging, 0700, root);
     if (const InodeId id = made ? made->inode : made.error().inode; !id.none()) staging_[parent] = id; // or from an interruption
     makingStaging_.release();
     if (!staging_.contains(parent)) co_return made.error();
@@ -118,9 +105,10 @@ Task<Result<>> TreeSync::clear(Pair& pair) {
         CO_TRY(const InodeId aside, co_await stagingFor(pair.dir));
         std::string name = toHex(inode.value);
         if (!inode.isDirectory()) name += toHex(pair.dir.value) + toHex(hashOfName(pair.name)); // It may have several names.
-        done = co_await target_.metadata().rename(pair.dir, pair.name, aside, name, inode);
+        done = co_await target_.metadata().names.rename(pair.dir, pair.name, aside, name, inode);
     } else {
-        done = co_await target_.metadata().unlink(pair.dir, pair.name, inode);
+        const auto removed = co_await target_.metadata().names.unlink(pair.dir, pair.name, inode);
+        if (!removed) done = removed.error();
     }
     if (!done && done.code() != Code::NotFound) co_return withPath(done.error(), pair.name); // It may have moved to its place.
     co_return Ok{};
@@ -130,7 +118,7 @@ Task<Result<>> TreeSync::lookAndClear(Pair pair, InodeId wanted) {
     CO_TRY(const auto attributes, co_await source_.find(wanted));
     if (attributes) pair.wanted = entryOf(pair.name, *attributes);
     else if (!wanted.none()) co_return pathError(Code::Corrupt, pair.name + ": the snapshot has the name, but not its inode");
-    const auto there = co_await target_.metadata().lookup(pair.dir, pair.name);
+    const auto there = co_await target_.metadata().inodes.lookup(pair.dir, pair.name);
     if (there.code() != Code::NotFound) { CO_TRY_OK_AT(pair.name, there); }
     if (there && !isAlias(there->inode)) pair.there = entryOf(pair.name, there->attributes);
     CO_TRY_OK(co_await clear(pair));
@@ -145,13 +133,13 @@ Task<Result<>> TreeSync::moveDirectory(InodeId moved, InodeId dir, std::string n
     Metadata& metadata = target_.metadata();
     const RenameFlags flags{.no_replace = true};
     for (int attempt = 1;; attempt++) {
-        CO_TRY(const InodeId parent, co_await metadata.getParent(moved));
+        CO_TRY(const InodeId parent, co_await metadata.inodes.getParent(moved));
         std::string old = toHex(moved.value);
         if (std::ranges::count(staging_ | std::views::values, parent) == 0) {
             CO_TRY(const auto found, co_await nameOfEntry(metadata, parent, moved));
             old = found.value_or(old);
         }
-        const auto done = co_await metadata.rename(parent, old, dir, name, moved, flags);
+        const auto done = co_await metadata.names.rename(parent, old, dir, name, moved, flags);
         if (done.code() == Code::NotFound && attempt < kMoveAttempts) continue;
         CO_TRY_OK(done);
         co_return Ok{};
@@ -178,7 +166,7 @@ Task<Result<>> TreeSync::placeFile(Pair pair) {
     const InodeId source = source_.real(pair.wanted->inode);
     if (const std::optional<Image> image = images_.find(source); image && !pair.there) {
         CO_TRY(pair.there, co_await inTarget(image->target));
-        if (pair.there) { CO_TRY_OK(co_await target_.metadata().link(image->target, pair.dir, pair.name)); }
+        if (pair.there) { CO_TRY_OK(co_await target_.metadata().names.link(image->target, pair.dir, pair.name)); }
     } else if (pair.there && pair.wanted->attributes->nlink > 1) { // It may have been updated under another name.
         CO_TRY(pair.there, co_await inTarget(pair.there->inode));
     }
@@ -224,16 +212,15 @@ Task<Result<std::map<std::string, TreeSync::Pair>>> TreeSync::clearPage(InodeId 
     page = {};
     TaskGroup group;
     for (auto& one : pairs)
-        if (one.second.there) co_await start(group, clear(one.second));
-    co_await group.all();
-    CO_TRY_OK(outcome_);
+        if (one.second.there) co_await walker_.visit(group, clear(one.second));
+    CO_TRY_OK(co_await walker_.join(group));
     co_return pairs;
 }
 
 // Step 1 ends before step 2 begins, so a directory of several pages is listed twice.
 Task<Result<>> TreeSync::syncNames(InodeId from, InodeId to, bool empty, TaskGroup& placing) {
-    const DirectoryPages wanted(source_.client.metadata, from, options_.sizes.names);
-    const DirectoryPages there(target_.metadata(), empty ? InodeId{} : to, options_.sizes.names);
+    const DirectoryPages wanted(source_.client.metadata.inodes, from, Detail::kXattrs, options_.sizes.names);
+    const DirectoryPages there(target_.metadata().inodes, empty ? InodeId{} : to, Detail::kXattrs, options_.sizes.names);
     for (bool places = empty;; places = true) {
         PairedPages pages(wanted, there);
         for (bool first = true; !pages.ended(); first = false) {
@@ -241,8 +228,7 @@ Task<Result<>> TreeSync::syncNames(InodeId from, InodeId to, bool empty, TaskGro
             CO_TRY(const auto pairs, co_await clearPage(to, std::move(page)));
             places = places || (first && pages.ended());
             for (const auto& one : pairs)
-                if (places && one.second.wanted && outcome_)
-                    co_await start(placing, place(one.second), one.second.wanted->inode.isDirectory());
+                if (places && one.second.wanted && walker_.outcome()) co_await startPlacing(placing, one.second);
         }
         if (places) co_return Ok{};
     }
@@ -253,7 +239,7 @@ Task<Result<>> TreeSync::syncDirectory(Entry from, InodeId to, bool empty) {
     const Result<> listed = co_await syncNames(from.inode, to, empty, placing);
     co_await placing.all();
     CO_TRY_OK(listed);
-    CO_TRY_OK(outcome_);
+    CO_TRY_OK(walker_.outcome());
     co_return co_await updateInode(source_.real(from.inode));
 }
 
@@ -328,25 +314,25 @@ Task<Result<>> TreeSync::applyChanges() {
         const std::optional<Image> dir = images_.find(one->dir);
         if (!dir || dir->round == options_.round) continue; // A new directory is synced as a whole.
         const Pair pair{dir->target, one->name, {}, {}};
-        co_await start(group, lookAndClear(pair, one->after));
+        co_await walker_.visit(group, lookAndClear(pair, one->after));
     }
     co_await group.all();
     CO_TRY_OK(toPlace_.intact());
     for (auto pairs = toPlace_.scan(); const auto pair = pairs.next();) {
-        if (outcome_) co_await start(group, place(*pair), pair->wanted->inode.isDirectory());
+        if (walker_.outcome()) co_await startPlacing(group, *pair);
     }
     co_await group.all();
     InodeId previous;
     for (auto entries = changes_->entries(); const auto one = entries.next();) {
         if (std::exchange(previous, one->dir) != one->dir && !stays(changes_->of(one->dir)))
-            co_await start(group, updateInode(one->dir));
+            co_await walker_.visit(group, updateInode(one->dir));
     }
     for (auto inodes = changes_->inodes(); const auto one = inodes.next();) {
-        if (stays(one)) co_await start(group, updateInode(one->inode));
+        if (stays(one)) co_await walker_.visit(group, updateInode(one->inode));
     }
     co_await group.all();
     CO_TRY_OK(changes_->intact());
-    co_return outcome_;
+    co_return walker_.outcome();
 }
 
 Task<Result<>> TreeSync::run(const Changes* changes) {
@@ -358,7 +344,7 @@ Task<Result<>> TreeSync::run(const Changes* changes) {
     if (changes) {
         CO_TRY_OK(co_await applyChanges());
     } else {
-        CO_TRY(const Attributes top, co_await source_.client.metadata.getAttr(source_.alias(source_.top())));
+        CO_TRY(const Attributes top, co_await source_.client.metadata.inodes.getAttr(source_.alias(source_.top())));
         const Entry from = entryOf("", top);
         CO_TRY_OK(co_await syncDirectory(from, volume_.top(), false));
     }
@@ -376,7 +362,7 @@ Task<Result<>> TreeSync::checkEntry(shard::EntryChange change) {
     CO_TRY(const auto dir, co_await source_.find(images_.sourceOf(change.dir)));
     InodeId wanted;
     if (dir) {
-        const auto found = co_await source_.client.metadata.lookup(dir->inode, change.name);
+        const auto found = co_await source_.client.metadata.inodes.lookup(dir->inode, change.name);
         if (found.code() != Code::NotFound) { CO_TRY_OK(found); }
         if (found) wanted = images_.find(source_.real(found->inode)).value_or(Image{found->inode, {}, {}, {}}).target;
     }
@@ -396,13 +382,13 @@ Task<Result<>> TreeSync::checkInode(Attributes copied, InodeId alias) {
 
 Task<Result<>> TreeSync::check(const SnapshotTree& copy, const Changes& made) {
     TaskGroup group;
-    for (auto entries = made.entries(); const auto one = entries.next();) { co_await start(group, checkEntry(*one)); }
+    for (auto entries = made.entries(); const auto one = entries.next();) { co_await walker_.visit(group, checkEntry(*one)); }
     for (auto inodes = made.inodes(); const auto one = inodes.next();) {
-        if (one->after) co_await start(group, checkInode(*one->after, copy.alias(one->inode)));
+        if (one->after) co_await walker_.visit(group, checkInode(*one->after, copy.alias(one->inode)));
     }
     co_await group.all();
     CO_TRY_OK(made.intact());
-    co_return outcome_;
+    co_return walker_.outcome();
 }
 
 } // namespace skua::client

@@ -15,6 +15,7 @@
 #include "client/tree/snapshots/changes.h"
 #include "client/tree/snapshots/file_copies.h"
 #include "client/tree/snapshots/images.h"
+#include "client/tree/walker.h"
 
 namespace skua::client {
 
@@ -50,8 +51,7 @@ private:
         FIELDS(dir, name, wanted, there)
     };
 
-    Task<> start(TaskGroup& group, Task<Result<>> work, bool directory = false);
-    Task<> finish(Task<Result<>> work, Semaphore* permits);
+    Task<> startPlacing(TaskGroup& group, Pair pair);
     Task<Result<>> applyChanges();
     Task<Result<>> syncDirectory(Entry from, InodeId to, bool empty);
     Task<Result<>> syncNames(InodeId from, InodeId to, bool empty, TaskGroup& placing);
@@ -83,8 +83,8 @@ private:
     FileCopies copies_;
     ScratchRows<Pair> toPlace_; // between steps 1 and 2
     const Changes* changes_ = nullptr;
-    Result<> outcome_ = Ok{};
-    Semaphore files_{256}, directories_{32}, makingStaging_{1};
+    Walker walker_{32, 256};
+    Semaphore makingStaging_{1};
     std::map<InodeId, InodeId> staging_;                // by its parent
     std::map<InodeId, std::shared_ptr<Event>> placing_; // files with several names
     u64 mended_ = 0;

@@ -26,7 +26,7 @@ Task<Result<InodeId>> keepsLongest(client::Metadata& metadata, NodePtr node) {
     std::pair<u64, InodeId> best{0, node->dir};
     if (dirs.size() == 1) co_return best.second;
     for (const InodeId dir : dirs) {
-        const auto policy = co_await metadata.policyOf(dir);
+        const auto policy = co_await metadata.policies.of(dir);
         if (policy) best = std::max(best, {policy->retention, dir});
         else if (policy.code() != Code::NotFound) co_return policy.error();
     }
@@ -37,7 +37,7 @@ Task<Result<InodeId>> keepsLongest(client::Metadata& metadata, NodePtr node) {
 // Resolved; the cluster's default where the directory is not known, or gone.
 Task<Policy> Commits::policyFor(NodePtr node) {
     if (!node->dir.none()) {
-        auto policy = co_await vfs_.client.metadata.policyOf(node->dir);
+        auto policy = co_await vfs_.client.metadata.policies.of(node->dir);
         if (policy) co_return *policy;
     }
     co_return vfs_.client.cluster.defaultPolicy();
@@ -53,7 +53,7 @@ Task<Result<>> Commits::prepareStream(NodePtr node) {
     const bool own = node->pending() && id.from && !node->draft.contentUsed;
     if (!own) {
         const ShardId shard = node->pending() ? node->dir.shard() : node->id.shard();
-        CO_TRY(id, co_await vfs_.client.metadata.reservations().take(shard));
+        CO_TRY(id, co_await vfs_.client.metadata.reservations.take(shard));
         if (content->stream()) co_return Ok{};
         if (node->pending()) { // inode and content are of one reservation: the inode is another one from now on
             node->draft.newId = id;
@@ -112,7 +112,7 @@ Task<Result<>> Commits::publish(NodePtr node) {
 
 Task<Result<>> Commits::makeDurable(NodePtr node) {
     CO_TRY_OK(co_await publish(node));
-    co_return co_await vfs_.client.metadata.leases().settle(node->id.shard());
+    co_return co_await vfs_.client.metadata.leases.settle(node->id.shard());
 }
 
 // Other clients see the change only after the commit. With the time of the last write, an incremental backup that ran in between
@@ -149,7 +149,7 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
     if (node->ctime() != shown) vfs_.front.attributesChanged(*node);
     if (done) {
         if (node->attributes.nlink > 0)
-            vfs_.client.metadata.quotas().used(vfs_.client.metadata.lastPolicyOf(node->dir).quota_root, growth);
+            vfs_.client.metadata.quotas.used(vfs_.client.metadata.policies.lastOf(node->dir).quota_root, growth);
         node->errors.forgetFailure();
         vfs_.timedCommits.committed(*node);
         if (content) giveBack(*content);
@@ -159,7 +159,7 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
     node->restartUpload();
     if (content && done.code() == Code::LockLost) { // others may have had the lock since, and written
         discard(node, done.error());
-        vfs_.client.metadata.locks().gaveUp(node->id);
+        vfs_.client.metadata.locks.gaveUp(node->id);
     }
     node->heardAt = 0;
     node->errors.commitFailed(done.error());
@@ -174,7 +174,7 @@ Task<Result<>> Commits::publishNames(InodeId dir) {
         auto done = co_await publish(node);
         if (!done && first) first = done;
     }
-    auto settled = co_await vfs_.client.metadata.leases().settle(dir.shard());
+    auto settled = co_await vfs_.client.metadata.leases.settle(dir.shard());
     co_return first ? settled : first;
 }
 
@@ -215,7 +215,7 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
         const client::Sent sent = content->sentAsHere(made.content.content, {});
         request.content = std::move(made.content);
         request.xattrs = node->xattrs.all();
-        auto reply = co_await vfs_.client.metadata.commitFile(std::move(request));
+        auto reply = co_await vfs_.client.metadata.contents.commitFile(std::move(request));
         if (reply.code() == Code::OutcomeUnknown) content->unconfirmed(sent);
         if (reply) {
             committed(node, reply->attributes);
@@ -260,7 +260,7 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
 }
 
 Task<Result<>> Commits::commitAttributes(NodePtr node) {
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(node->deferred.request()));
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.setAttr(node->deferred.request()));
     node->deferred = {};
     vfs_.attributes.heardNow(node, now);
     co_return Ok{};
@@ -292,7 +292,7 @@ void Commits::committed(const NodePtr& node, const Attributes& now) {
 Task<Result<bool>> Commits::unconfirmedWasApplied(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     if (!content->anyUnconfirmedWhole()) co_return false;
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.getAttr(node->id));
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.getAttr(node->id));
     if (!content->isUnconfirmedWhole(now)) co_return false;
     content->resetStream(); // what was sent once more is in nobody's file
     committed(node, now);
@@ -354,10 +354,10 @@ Task<Result<>> Commits::commitInline(NodePtr node, Policy policy) {
     request.inline_bytes = Bytes{content->overlay().flat(content->size())};
     addDeferred(*node, request);
     const client::Sent sent = content->sentAsHere(base.content, Generation{base.generation.value + 1});
-    auto now = co_await vfs_.client.metadata.editContent(std::move(request));
+    auto now = co_await vfs_.client.metadata.contents.edit(std::move(request));
     if (now.code() == Code::OutcomeUnknown) content->unconfirmed(sent);
     if (!now) co_return now.error();
-    committed(node, *now);
+    committed(node, now->attributes);
     co_return Ok{};
 }
 
@@ -377,7 +377,7 @@ Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
         }
         addDeferred(*node, request);
         const client::Sent sent = content->sentAsHere(request.content.content, {});
-        auto now = co_await vfs_.client.metadata.setContent(std::move(request), dir);
+        auto now = co_await vfs_.client.metadata.contents.setContent(std::move(request), dir);
         if (now.code() == Code::OutcomeUnknown) {
             content->unconfirmed(sent);
             content->unconfirmedWhole(sent.content);
@@ -397,7 +397,7 @@ bool Commits::beginAnew(const NodePtr& node, Code refusal, int attempt) {
     if (attempt >= kRenewals || !stream || (refusal != Code::Expired && refusal != Code::Stale)) return false;
     if (refusal == Code::Expired) { // This machine slept or was cut off. What was sent is read back.
         log::warn("written anew: the reservation of what was written has ended path={}", vfs_.nodes.pathOf(node));
-        vfs_.client.metadata.reservations().drop(stream->id().from->shard, stream->id().reservation());
+        vfs_.client.metadata.reservations.drop(stream->id().from->shard, stream->id().reservation());
     }
     node->restartUpload();
     return true;
@@ -459,7 +459,7 @@ Task<> Commits::closed(NodePtr node, bool commit) {
     node->errors.forgetFailure();
     node->exclusive = false;
     node->deferred = {};
-    if (std::exchange(node->holdDue, std::nullopt)) (void)co_await vfs_.client.metadata.hold(node->id, true);
+    if (std::exchange(node->holdDue, std::nullopt)) (void)co_await vfs_.client.metadata.inodes.hold(node->id, true);
     locked.unlock();
     vfs_.nodes.release(node);
     co_return Ok{};
@@ -494,7 +494,7 @@ Task<> Commits::holdAll(std::vector<NodePtr> open) {
         node->holdDue = vfs_.clock.now().value + kHoldEvery;
         request.inodes.push_back(node->id);
     }
-    const auto held = co_await vfs_.client.metadata.leases().mutate(groupOf(open[0]->id.shard()), request);
+    const auto held = co_await vfs_.client.metadata.leases.mutate(groupOf(open[0]->id.shard()), request);
     if (held) co_return Ok{};
     log::warn("open files could not be held files={} error={}", open.size(), held.error().message());
     for (const NodePtr& node : open)

@@ -85,7 +85,7 @@ bool Content::heard(const Attributes& now) {
 
 Task<Result<>> Content::ensureBase() {
     if (base_ || noBase()) co_return Ok{};
-    CO_TRY(auto reply, co_await client_.metadata.open(inode_));
+    CO_TRY(auto reply, co_await client_.metadata.contents.open(inode_));
     if (base_ || noBase()) co_return Ok{};
     if (!dirty_) {
         opened(std::move(reply));
@@ -367,7 +367,7 @@ Content::Fate Content::fateOf(const Unconfirmed& u, const Attributes& now) const
 }
 
 Task<Result<std::optional<Attributes>>> Content::learn() {
-    CO_TRY(auto reply, co_await client_.metadata.open(inode_));
+    CO_TRY(auto reply, co_await client_.metadata.contents.open(inode_));
     const Attributes now = reply.attributes;
     const Error cannot_say(Code::OutcomeUnknown, "an earlier commit may have been applied, and the file was changed since");
     std::optional<Unconfirmed> applied;

@@ -38,13 +38,13 @@ Task<> DirectoryHolds::keep(InodeId dir, std::shared_ptr<Held> held) {
     client::Metadata& metadata = vfs_.client.metadata;
     for (bool sent = false; sent || needed(dir); held->progress.pulse()) {
         if (!needed(dir)) {
-            (void)co_await metadata.hold(dir, true); // if this fails, the hold expires
+            (void)co_await metadata.inodes.hold(dir, true); // if this fails, the hold expires
             sent = false;
             continue;
         }
         Result<> done = Error(Code::NotSupported);
-        if (metadata.features().has(Feature::kDirectoryHolds)) {
-            done = co_await metadata.hold(dir);
+        if (metadata.features.has(Feature::kDirectoryHolds)) {
+            done = co_await metadata.inodes.hold(dir);
             sent = true;
         }
         if (!needed(dir)) continue;

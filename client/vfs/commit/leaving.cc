@@ -52,7 +52,7 @@ Task<> commitInTurn(Vfs& vfs, NodePtr node, Turns& turns) {
 } // namespace
 
 Task<> commitAll(Vfs& vfs, std::shared_ptr<Event> done) {
-    client::Leases& leases = vfs.client.metadata.leases();
+    client::Leases& leases = vfs.client.metadata.leases;
     leases.close();
     std::map<std::pair<ShardId, ShardId>, Turns> turns;
     for (bool again = true; again;) {
@@ -89,13 +89,12 @@ void decisionLost(Vfs& vfs, const shard::Decision& decision, const Error& why) {
 
 bool anyDue(Vfs& vfs) {
     const std::vector<NodePtr> all = vfs.nodes.all();
-    return vfs.client.metadata.leases().owes() ||
-           std::ranges::any_of(all, [](const NodePtr& node) { return node->uncommitted(); });
+    return vfs.client.metadata.leases.owes() || std::ranges::any_of(all, [](const NodePtr& node) { return node->uncommitted(); });
 }
 
 std::string uncommitted(Vfs& vfs) {
     Losses all = vfs.losses;
-    vfs.client.metadata.leases().eachAcknowledged([&](const shard::Decision& decision) { all.add(pathOf(vfs.nodes, decision)); });
+    vfs.client.metadata.leases.eachAcknowledged([&](const shard::Decision& decision) { all.add(pathOf(vfs.nodes, decision)); });
     for (const NodePtr& node : vfs.nodes.all())
         if (node->uncommitted() && (!node->errors.failed() || !node->errors.told())) all.add(vfs.nodes.pathOf(node));
     return all.sentence();
@@ -110,7 +109,7 @@ Task<> awaitClosedFiles(Vfs& vfs, std::shared_ptr<Event> done) {
         Locked locked = co_await lock(node);
         if (node->uses.handles() == 0 && !node->errors.failed()) (void)co_await vfs.commits.publishLocked(node);
     }
-    client::Leases& leases = vfs.client.metadata.leases();
+    client::Leases& leases = vfs.client.metadata.leases;
     const ShardId first{}; // with durable=fsync, settle() waits for the other shards too
     while (leases.owes()) {
         const auto settled = co_await leases.settle(first);

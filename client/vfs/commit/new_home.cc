@@ -20,7 +20,7 @@ bool mayStandFor(const Attributes& now, const Attributes& was) {
 // With an access control list, the mode does not say who has access.
 Task<Result<bool>> hasSameAcl(Vfs& vfs, InodeId now, NodePtr was) {
     const std::string name = client::kAccessAcl;
-    const auto acl = co_await vfs.client.metadata.getXattr(now, name);
+    const auto acl = co_await vfs.client.metadata.inodes.getXattr(now, name);
     if (!acl && acl.code() != Code::NoAttribute) co_return acl.error();
     co_return (acl ? *acl : std::string()) == was->acls.access;
 }
@@ -29,10 +29,10 @@ Task<Result<bool>> hasSameAcl(Vfs& vfs, InodeId now, NodePtr was) {
 Task<Result<InodeId>> bringBack(Vfs& vfs, NodePtr dir, InodeId parent, std::string name) {
     client::Metadata& metadata = vfs.client.metadata;
     Result<std::vector<client::Version>> past = Error(Code::NotFound);
-    if (!dir->dir.none()) past = co_await metadata.versions(dir->dir, dir->name);
+    if (!dir->dir.none()) past = co_await metadata.past.versions(dir->dir, dir->name);
     for (std::size_t i = 0; past && i < past->size(); i++) {
         if ((*past)[i].inode != dir->id) continue;
-        auto back = co_await metadata.undelete(dir->dir, dir->name, (*past)[i].until, dir->id, parent, name);
+        auto back = co_await metadata.past.undelete(dir->dir, dir->name, (*past)[i].until, dir->id, parent, name);
         if (back || back.code() == Code::Exists) co_return back;
     }
     Inherited is{{dir->attributes.uid, dir->attributes.gid}, dir->attributes.mode & 07777, {}};
@@ -40,7 +40,7 @@ Task<Result<InodeId>> bringBack(Vfs& vfs, NodePtr dir, InodeId parent, std::stri
     if (dir->acls.until == 0 && !dir->acls.any()) is.mode &= ~u32{S_IRWXG};
     if (!dir->acls.access.empty()) is.acls.push_back({client::kAccessAcl, {dir->acls.access}});
     if (!dir->acls.defaults.empty()) is.acls.push_back({client::kDefaultAcl, {dir->acls.defaults}});
-    CO_TRY(const Attributes made, co_await metadata.mkdir(parent, name, is.modeAtFirst(), is.owner));
+    CO_TRY(const Attributes made, co_await metadata.names.mkdir(parent, name, is.modeAtFirst(), is.owner));
     (void)co_await client::passOn(metadata, is, made); // if this fails, only the owner has access
     co_return made.inode;
 }
@@ -50,7 +50,7 @@ Task<Result<Name>> successorOf(Vfs& vfs, NodePtr dir, Name parent) {
     std::vector<std::string> names{recoveredName(dir->name.empty() ? "directory" : dir->name, dir->id)};
     if (!dir->name.empty()) names.insert(names.begin(), dir->name);
     for (const std::string& name : names) {
-        const auto there = co_await vfs.client.metadata.lookup(parent.dir, name);
+        const auto there = co_await vfs.client.metadata.inodes.lookup(parent.dir, name);
         Result<InodeId> found = there ? Result<InodeId>(there->inode) : Result<InodeId>(there.error());
         if (there.code() == Code::NotFound) found = co_await bringBack(vfs, dir, parent.dir, name);
         if (found.code() == Code::Exists || found.code() == Code::NotFound || (there && there->attributes.nlink == 0))
@@ -76,7 +76,7 @@ Task<Result<Name>> restore(Vfs& vfs, const std::vector<NodePtr>& path) {
     Name home{vfs.nodes.root(), ""};
     std::size_t removed = 0;
     for (; removed < path.size(); removed++) {
-        const auto is = co_await vfs.client.metadata.getAttr(path[removed]->id);
+        const auto is = co_await vfs.client.metadata.inodes.getAttr(path[removed]->id);
         if (!is && is.code() != Code::NotFound) co_return is.error();
         if (!is || is->nlink == 0) continue;
         home = {path[removed]->id, vfs.nodes.pathOf(path[removed])};

@@ -112,7 +112,7 @@ Task<> Stream::evict(Overlay& overlay, u64 bytes) {
     if (keyRefused_) co_return Ok{};
     if (!sentSource_) {
         const Generation none;
-        auto key = co_await client_.metadata.spans(content_, none, 0, 0); // no span: the key alone
+        auto key = co_await client_.metadata.contents.spans(content_, none, 0, 0); // no span: the key alone
         keyRefused_ = !key;
         if (!key || sentSource_) co_return Ok{};
         sentSource_ = std::make_shared<Sent>(client_, content_, key->read_key);
@@ -195,13 +195,13 @@ bool Stream::shouldMove(const SpanRecord& span) {
 // Below level 6, this would end the whole content, so the blocks are given back only after the commit.
 Task<> Stream::abandon(SpanRecord span) {
     if (id_.written) id_.written->spare = true;
-    if (!client_.metadata.features().has(Feature::kUncommittedMoves)) co_return Ok{};
+    if (!client_.metadata.features.has(Feature::kUncommittedMoves)) co_return Ok{};
     shard::AbandonBlocks request;
     request.reservation = id_.reservation();
     request.content = content_;
     for (const BlockRef& block : span.blocks)
         if (block.service.value != 0 && !client_.cluster.wasRemoved(block.service)) request.blocks.push_back(block);
-    (void)co_await client_.metadata.abandonBlocks(std::move(request));
+    (void)co_await client_.metadata.contents.abandonBlocks(std::move(request));
     co_return Ok{};
 }
 
@@ -315,7 +315,7 @@ Task<Result<>> Stream::stage(std::vector<shard::SpanWithProofs>& spans) {
         request.content = content_;
         const std::size_t to = from + kMaxSpansPerCommit;
         for (; from < to; from++) request.spans.push_back(spans[from]);
-        CO_TRY_OK(co_await client_.metadata.stageSpans(std::move(request)));
+        CO_TRY_OK(co_await client_.metadata.contents.stageSpans(std::move(request)));
     }
     spans.erase(spans.begin(), spans.begin() + static_cast<std::ptrdiff_t>(from));
     co_return Ok{};

@@ -11,7 +11,7 @@ constexpr u64 kFailedCommitWaits = 10 * kSecond; // Each try may send all bytes 
 } // namespace
 
 void TimedCommits::opened(const NodePtr& node, bool appends) {
-    node->commitPolicy = vfs_.client.metadata.lastPolicyOf(node->dir).commit;
+    node->commitPolicy = vfs_.client.metadata.policies.lastOf(node->dir).commit;
     changed(node, appends);
 }
 
@@ -63,7 +63,7 @@ Task<> TimedCommits::commit(NodePtr node) {
     if (!done && node->uncommitted()) commitIn(node, kFailedCommitWaits);
     else if (!done) node->errors.lose(done.error()); // No later commit would report it.
     locked.unlock();
-    if (done) (void)co_await vfs_.client.metadata.leases().settle(node->id.shard());
+    if (done) (void)co_await vfs_.client.metadata.leases.settle(node->id.shard());
     co_return Ok{};
 }
 

@@ -24,7 +24,7 @@ Task<> ClosedHolders::awaitRelease(const Call& call, NodePtr node, FileLock want
     if (lockHolderHere(vfs_, *node, wanted) || node->oursAlone()) co_return Ok{};
     u64 question = 0;
     for (Backoff pauses(kFirstAskAgain, kLongestAskAgain); patient();) {
-        question = co_await vfs_.client.metadata.locks().askHolders(node->id, wanted, question);
+        question = co_await vfs_.client.metadata.locks.askHolders(node->id, wanted, question);
         if (question == 0) break;
         co_await sleepFor(vfs_.clock, pauses.next());
     }
@@ -40,7 +40,7 @@ Task<> ClosedHolders::answer(InodeId inode, u64 question) {
     const auto known = vfs_.locksOfFiles.find(inode);
     if (auto locks = known == vfs_.locksOfFiles.end() ? nullptr : known->second.lock())
         closing = co_await vfs_.front.stillClosing(std::move(locks));
-    co_await vfs_.client.metadata.locks().answer(inode, question, closing);
+    co_await vfs_.client.metadata.locks.answer(inode, question, closing);
     answering_.erase({inode, question});
     co_return Ok{};
 }

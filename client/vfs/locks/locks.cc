@@ -28,7 +28,7 @@ bool keptHere(const Node& node) {
 }
 
 std::vector<FileLock> ownLocks(Vfs& vfs, const Node& node, const FileLock& owner) {
-    std::vector<FileLock> own = ownedBy(vfs.client.metadata.locks().of(node.id), owner);
+    std::vector<FileLock> own = ownedBy(vfs.client.metadata.locks.of(node.id), owner);
     if (node.locks)
         for (const FileLock& l : ownedBy(node.locks->here, owner)) own.push_back(l);
     return own;
@@ -49,7 +49,7 @@ Task<Result<>> release(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> lock
     if (!written && wrote) (void)co_await vfs.commits.giveUp(node, written.error());
     Result<> released = Ok{};
     if (!keptHere(*node)) {
-        auto set = co_await vfs.client.metadata.locks().set(node->id, range);
+        auto set = co_await vfs.client.metadata.locks.set(node->id, range);
         if (!set && set.code() != Code::NotSupported) released = set.error();
     }
     skua::setLock(locks->here, range);
@@ -61,10 +61,10 @@ Task<Result<std::optional<Attributes>>> setAtShard(Vfs& vfs, InodeId inode, File
     constexpr u64 kLevelWithin = 15 * kSecond, kAskAgain = 100 * kMillisecond;
     std::optional<Monotonic>& until = vfs.lockWaits.levelUntil;
     for (;;) {
-        auto set = co_await vfs.client.metadata.locks().set(inode, wanted);
+        auto set = co_await vfs.client.metadata.locks.set(inode, wanted);
         if (set.code() != Code::NotSupported) co_return set;
         if (!until) {
-            const bool begins = co_await vfs.client.metadata.features().comesSoon(Feature::kLocks);
+            const bool begins = co_await vfs.client.metadata.features.comesSoon(Feature::kLocks);
             until = {vfs.clock.now().value + (begins ? kLevelWithin : 0)};
             log::warn("locks hold between mounts only once the cluster uses level 4; see `skua admin upgrade`");
         }
@@ -82,7 +82,7 @@ Task<Result<>> seeUnderLock(Vfs& vfs, NodePtr node, Attributes now, bool everyth
 // With the file's turn. What others wrote under earlier locks is seen here afterwards, also under changes that are not committed.
 // `for_program`: so are their changes of names and other files.
 Task<Result<>> take(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted, bool for_program) {
-    vfs.client.metadata.leases().letGo(node->id);
+    vfs.client.metadata.leases.letGo(node->id);
     CO_TRY_OK(co_await vfs.commits.makeDurable(node));
     if (!keptHere(*node)) {
         auto set = co_await setAtShard(vfs, node->id, wanted);
@@ -92,7 +92,7 @@ Task<Result<>> take(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, 
             if (seen && *set) seen = co_await seeUnderLock(vfs, node, **set, for_program);
             if (seen) co_return Ok{};
             const FileLock nothing = nothingOf(wanted);
-            (void)co_await vfs.client.metadata.locks().set(node->id, nothing);
+            (void)co_await vfs.client.metadata.locks.set(node->id, nothing);
             co_return seen;
         }
         if (set.code() != Code::NotSupported) co_return set.error();
@@ -120,7 +120,7 @@ Task<> takeBack(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, File
 
 // With the file's turn. Does nothing unless `wanted` takes the place of an exclusive lock, also of one that was lost.
 Task<> prepareToUnlock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller) {
-    const client::FileLocks& known = vfs.client.metadata.locks();
+    const client::FileLocks& known = vfs.client.metadata.locks;
     std::vector<FileLock> ending = ownedBy(known.of(node->id), wanted);
     for (const FileLock& l : ownedBy(known.lost(node->id), wanted)) ending.push_back(l);
     std::erase_if(
@@ -170,12 +170,12 @@ FileLock nextToRelease(const LocksOfFile& locks, u64 handle) {
 } // namespace
 
 LocksOfFile::LocksOfFile(Vfs& vfs, InodeId inode) : vfs(vfs), inode(inode) {
-    vfs.client.metadata.watches().keep(inode.shard()); // other clients ask through the watch (closed_holders.h)
+    vfs.client.metadata.watches.keep(inode.shard()); // other clients ask through the watch (closed_holders.h)
 }
 
 LocksOfFile::~LocksOfFile() {
-    vfs.client.metadata.watches().letGo(inode.shard());
-    vfs.client.metadata.locks().forget(inode);
+    vfs.client.metadata.watches.letGo(inode.shard());
+    vfs.client.metadata.locks.forget(inode);
     if (const auto known = vfs.locksOfFiles.find(inode); known != vfs.locksOfFiles.end() && known->second.expired())
         vfs.locksOfFiles.erase(known);
 }
@@ -194,7 +194,7 @@ bool LockWaits::circular(u64 owner) const {
 const FileLock* lockHolderHere(Vfs& vfs, const Node& node, const FileLock& wanted) {
     if (node.locks)
         if (const FileLock* here = findConflict(node.locks->here, wanted)) return here;
-    return findConflict(vfs.client.metadata.locks().of(node.id), wanted);
+    return findConflict(vfs.client.metadata.locks.of(node.id), wanted);
 }
 
 Task<Result<>> setLock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller, std::shared_ptr<LockWish> wish) {
@@ -222,7 +222,7 @@ Task<Result<std::optional<FileLock>>> lockHolder(Vfs& vfs, NodePtr node, FileLoc
     std::optional<FileLock> holder;
     if (const FileLock* here = lockHolderHere(vfs, *node, wanted)) holder = *here;
     if (holder || node->pending() || keptHere(*node)) co_return holder;
-    auto asked = co_await vfs.client.metadata.locks().holder(node->id, wanted);
+    auto asked = co_await vfs.client.metadata.locks.holder(node->id, wanted);
     if (asked.code() == Code::NotSupported) co_return holder;
     co_return asked;
 }
@@ -233,7 +233,7 @@ bool mayHaveLocks(Vfs& vfs, const Node& node, LockKind kind, u64 owner) {
     any.kind = kind;
     any.owner = owner;
     if (node.locking > 0) return true;
-    return node.locks && (!ownLocks(vfs, node, any).empty() || !ownedBy(vfs.client.metadata.locks().lost(node.id), any).empty());
+    return node.locks && (!ownLocks(vfs, node, any).empty() || !ownedBy(vfs.client.metadata.locks.lost(node.id), any).empty());
 }
 
 Task<> releaseLocks(Vfs& vfs, NodePtr node, LockKind kind, u64 owner, LockCaller caller) {
@@ -277,8 +277,8 @@ Task<> handOverLocks(Vfs& vfs, NodePtr node) {
 
 bool hasLostLock(Vfs& vfs, const Node& node, LockUser user) {
     // With `flock FILE COMMAND`, the command writes through a descriptor of its own.
-    const bool unlocked = vfs.client.metadata.locks().of(node.id).empty();
-    return std::ranges::any_of(vfs.client.metadata.locks().lost(node.id), [&](const FileLock& l) {
+    const bool unlocked = vfs.client.metadata.locks.of(node.id).empty();
+    return std::ranges::any_of(vfs.client.metadata.locks.lost(node.id), [&](const FileLock& l) {
         if (l.kind == LockKind::kWhole) return l.owner == user.handle || (user.writes && unlocked);
         return vfs.front.sameProcess(static_cast<pid_t>(l.pid), user.pid);
     });
@@ -286,7 +286,7 @@ bool hasLostLock(Vfs& vfs, const Node& node, LockUser user) {
 
 Task<Result<>> checkLocks(Vfs& vfs, NodePtr node, LockUser user) {
     if (!node->locks) co_return Ok{};
-    CO_TRY_OK(co_await vfs.client.metadata.locks().sure(node->id));
+    CO_TRY_OK(co_await vfs.client.metadata.locks.sure(node->id));
     if (hasLostLock(vfs, *node, user)) co_return Error(Code::LockLost, "this program's lock on the file was lost");
     co_return Ok{};
 }

@@ -25,18 +25,18 @@ Task<Result<Attributes>> passOn(Metadata& metadata, Access access, Attributes ma
     shard::SetAttr set;
     set.inode = made.inode;
     set.mode = access.mode;
-    co_return co_await metadata.setAttr(set);
+    co_return co_await metadata.inodes.setAttr(set);
 }
 
 Task<Result<std::string>> defaultAclOf(Metadata& metadata, InodeId dir) {
     const std::string name = kDefaultAcl;
-    auto acl = co_await metadata.getXattr(dir, name);
+    auto acl = co_await metadata.inodes.getXattr(dir, name);
     if (acl.code() == Code::NoAttribute) co_return std::string();
     co_return acl;
 }
 
 Task<Result<Access>> accessIn(Metadata& metadata, InodeId dir, Creator creator, u32 type) {
-    CO_TRY(const Attributes parent, co_await metadata.getAttr(dir));
+    CO_TRY(const Attributes parent, co_await metadata.inodes.getAttr(dir));
     std::string defaults;
     if (type != S_IFLNK) { CO_TRY(defaults, co_await defaultAclOf(metadata, dir)); }
     Access access = inheritFrom(parent, defaults, creator.owner, type | (type == S_IFREG ? 0666 : 0777), creator.umask);
@@ -47,9 +47,9 @@ Task<Result<Access>> accessIn(Metadata& metadata, InodeId dir, Creator creator, 
 }
 
 Task<Result<Attributes>> makeDirectory(Metadata& metadata, InodeId dir, std::string name, Access access) {
-    CO_TRY(const Attributes made, co_await metadata.mkdir(dir, name, access.modeAtFirst(), access.owner));
+    CO_TRY(const Attributes made, co_await metadata.names.mkdir(dir, name, access.modeAtFirst(), access.owner));
     auto complete = co_await passOn(metadata, access, made);
-    if (!complete) (void)co_await metadata.rmdir(dir, name);
+    if (!complete) (void)co_await metadata.names.rmdir(dir, name);
     co_return complete;
 }
 

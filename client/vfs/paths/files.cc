@@ -14,7 +14,7 @@ namespace {
 Task<Result<>> setAccess(Metadata& metadata, InodeId dir, std::string name, PutOptions& options) {
     const Creator creator = *options.creator;
     Result<Entry> old = Code::NotFound;
-    if (options.replace) old = co_await metadata.lookup(dir, name);
+    if (options.replace) old = co_await metadata.inodes.lookup(dir, name);
     if (!old && old.code() != Code::NotFound) co_return old.error();
     if (old && old->inode.isFile()) {
         const Attributes& was = old->attributes;
@@ -35,7 +35,7 @@ Task<Result<>> setAccess(Metadata& metadata, InodeId dir, std::string name, PutO
 
 // A version whose retention has ended meanwhile is no error.
 Task<Result<>> purgeIfKept(Metadata& metadata, InodeId dir, std::string name, Wall until) {
-    const auto purged = co_await metadata.purgeEntry(dir, name, until);
+    const auto purged = co_await metadata.past.purgeEntry(dir, name, until);
     co_return purged.code() == Code::NotFound ? Ok{} : purged;
 }
 
@@ -54,14 +54,9 @@ Task<Result<std::vector<Listed>>> FileSystem::list(std::string path) {
 
 Task<Result<std::vector<Listed>>> FileSystem::listIn(InodeId dir, std::string path) {
     std::vector<Listed> all;
-    u64 cookie = 0;
-    for (;;) {
-        CO_TRY_AT(path, auto some, co_await client_.metadata.readDir(dir, cookie, 2048, true));
-        for (auto& e : some.entries) {
-            cookie = std::max(cookie, e.cookie);
-            all.push_back({std::move(e.name), e.inode, std::move(e.attributes)});
-        }
-        if (some.end || some.entries.empty()) break;
+    for (DirectoryPages pages(client_.metadata.inodes, dir, Detail::kAttributes); !pages.ended();) {
+        CO_TRY_AT(path, auto entries, co_await pages.next());
+        for (auto& e : entries) all.push_back({std::move(e.name), e.inode, std::move(e.attributes)});
     }
     std::sort(all.begin(), all.end(), [](const Listed& a, const Listed& b) { return a.name < b.name; });
     co_return all;
@@ -100,9 +95,9 @@ Task<Result<>> FileSystem::unlink(std::string path, bool now) {
 
 Task<Result<>> FileSystem::rmdirAt(InodeId dir, std::string name, bool now) {
     const Remover us = remover();
-    CO_TRY_OK(co_await client_.metadata.rmdir(dir, name, us));
+    CO_TRY_OK(co_await client_.metadata.names.rmdir(dir, name, us));
     if (!now) co_return Ok{};
-    CO_TRY(const auto past, co_await client_.metadata.versions(dir, name));
+    CO_TRY(const auto past, co_await client_.metadata.past.versions(dir, name));
     const auto last = std::ranges::find_if(past, &Version::directory);
     if (last == past.end()) co_return Ok{};
     co_return co_await purgeIfKept(client_.metadata, dir, name, last->until);
@@ -110,7 +105,7 @@ Task<Result<>> FileSystem::rmdirAt(InodeId dir, std::string name, bool now) {
 
 Task<Result<>> FileSystem::unlinkAt(InodeId dir, std::string name, InodeId inode, bool now) {
     const Remover us = remover();
-    CO_TRY(const auto gone, co_await client_.metadata.unlinkEntry(dir, name, inode, false, us));
+    CO_TRY(const auto gone, co_await client_.metadata.names.unlink(dir, name, inode, false, us));
     if (!now) co_return Ok{};
     co_return co_await purgeIfKept(client_.metadata, dir, name, gone.until);
 }
@@ -119,9 +114,9 @@ Task<Result<>> FileSystem::rename(std::string from, std::string to, RenameFlags 
     CO_TRY(Place source, co_await resolveExisting(client_.metadata, from, Follow::kNotLast));
     CO_TRY(Place target, co_await resolve(client_.metadata, to, Follow::kNotLast));
     if (source.name.empty() || target.name.empty()) co_return Error(Code::NotPermitted, "the root directory cannot be renamed");
-    CO_TRY_OK_AT(
-        source.path + " -> " + target.path,
-        co_await client_.metadata.rename(source.dir, source.name, target.dir, target.name, source.attributes->inode, flags));
+    CO_TRY_OK_AT(source.path + " -> " + target.path,
+                 co_await client_.metadata.names.rename(source.dir, source.name, target.dir, target.name,
+                                                        source.attributes->inode, flags));
     co_return Ok{};
 }
 
@@ -129,7 +124,7 @@ Task<Result<>> FileSystem::link(std::string existing, std::string path) {
     CO_TRY(Place source, co_await resolveExisting(client_.metadata, existing, Follow::kNotLast));
     CO_TRY(Place target, co_await resolve(client_.metadata, path, Follow::kNotLast));
     if (target.exists()) co_return withPath(Error::exists(target.attributes->inode), target.path);
-    CO_TRY_OK_AT(target.path, co_await client_.metadata.link(source.attributes->inode, target.dir, target.name));
+    CO_TRY_OK_AT(target.path, co_await client_.metadata.names.link(source.attributes->inode, target.dir, target.name));
     co_return Ok{};
 }
 
@@ -138,7 +133,7 @@ Task<Result<Attributes>> FileSystem::symlink(std::string target, std::string pat
     if (place.exists()) co_return withPath(Error::exists(place.attributes->inode), place.path);
     const Creator creator{owner};
     CO_TRY_AT(place.path, const auto access, co_await accessIn(client_.metadata, place.dir, creator, S_IFLNK));
-    CO_TRY_AT(place.path, Attributes made, co_await client_.metadata.symlink(place.dir, place.name, target, access.owner));
+    CO_TRY_AT(place.path, Attributes made, co_await client_.metadata.names.symlink(place.dir, place.name, target, access.owner));
     co_return made;
 }
 
@@ -154,7 +149,7 @@ Task<Result<Attributes>> FileSystem::putFile(std::string path, PutOptions option
 
 Task<Result<Attributes>> FileSystem::putFileAt(InodeId dir, std::string name, PutOptions options, Source& source) {
     if (isAlias(dir)) co_return inSnapshot(); // before any block is written
-    CO_TRY(Policy policy, co_await client_.metadata.policyOf(dir));
+    CO_TRY(Policy policy, co_await client_.metadata.policies.of(dir));
     CO_TRY_OK(co_await client_.spaceWait.checkFile(policy, source.knownData()));
     FileWriter writer(client_, std::move(policy), dir.shard());
     auto put = co_await fill(writer, dir, std::move(name), std::move(options), source);
@@ -178,13 +173,13 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
         commit.mtime = options.mtime.value_or(Wall{});
         commit.reservation = writer.reservation();
         commit.inode = writer.id().inode(InodeType::kFile);
-        auto reply = co_await client_.metadata.commitFile(commit);
+        auto reply = co_await client_.metadata.contents.commitFile(commit);
         if (reply) {
             client_.committed(writer.id());
             co_return reply->attributes;
         }
         if (reply.code() == Code::OutcomeUnknown) { // nobody heard the answer, but it may be there
-            auto there = co_await client_.metadata.lookup(dir, commit.name);
+            auto there = co_await client_.metadata.inodes.lookup(dir, commit.name);
             if (there && there->inode == commit.inode) co_return there->attributes;
         }
         if (reply.code() == Code::Conflict && options.prepare) continue;
@@ -204,7 +199,7 @@ Task<Result<std::unique_ptr<FileReader>>> FileSystem::open(std::string path) {
 }
 
 Task<Result<std::unique_ptr<FileReader>>> FileSystem::open(InodeId inode) {
-    CO_TRY(auto reply, co_await client_.metadata.open(inode));
+    CO_TRY(auto reply, co_await client_.metadata.contents.open(inode));
     co_return std::make_unique<FileReader>(client_, std::move(reply));
 }
 
@@ -220,17 +215,17 @@ Task<Result<std::string>> FileSystem::readAll(std::string path, u64 most) {
 // --- attributes -----------------------------------------------------------------------------------------------
 
 Task<Result<Attributes>> FileSystem::chmod(InodeId inode, u32 mode) {
-    return client_.metadata.setAttr({.inode = inode, .mode = mode & 07777, .uid{}, .gid{}, .atime{}, .mtime{}});
+    return client_.metadata.inodes.setAttr({.inode = inode, .mode = mode & 07777, .uid{}, .gid{}, .atime{}, .mtime{}});
 }
 
 Task<Result<Attributes>> FileSystem::chown(const Attributes& now, std::optional<u32> uid, std::optional<u32> gid) {
     shard::SetAttr set{.inode = now.inode, .mode{}, .uid = uid, .gid = gid, .atime{}, .mtime{}};
     if (const u32 less = withoutPrivileges(now.mode, true); less != now.mode) set.mode = less & 07777;
-    return client_.metadata.setAttr(set);
+    return client_.metadata.inodes.setAttr(set);
 }
 
 Task<Result<Attributes>> FileSystem::utimes(InodeId inode, std::optional<Wall> atime, std::optional<Wall> mtime) {
-    return client_.metadata.setAttr(
+    return client_.metadata.inodes.setAttr(
         {.inode = inode, .mode{}, .uid{}, .gid{}, .atime = atime, .mtime = mtime, .atime_now = !atime, .mtime_now = !mtime});
 }
 
@@ -247,7 +242,7 @@ Task<Result<Attributes>> FileSystem::truncate(std::string path, u64 size) {
     edit.inode = place.attributes->inode;
     edit.cut = size;
     edit.size = size;
-    CO_TRY_AT(place.path, edit.policy, co_await client_.metadata.policyOf(place.dir));
+    CO_TRY_AT(place.path, edit.policy, co_await client_.metadata.policies.of(place.dir));
     CO_TRY_AT(place.path, Attributes now, co_await editFile(client_, std::move(edit)));
     co_return now;
 }
@@ -255,7 +250,7 @@ Task<Result<Attributes>> FileSystem::truncate(std::string path, u64 size) {
 Task<Result<std::vector<Version>>> FileSystem::versions(std::string path) {
     CO_TRY(Place place, co_await resolve(client_.metadata, path, Follow::kNotLast));
     if (place.name.empty()) co_return Error(Code::Invalid, "the root directory has no past versions");
-    CO_TRY_AT(place.path, auto all, co_await client_.metadata.versions(place.dir, place.name));
+    CO_TRY_AT(place.path, auto all, co_await client_.metadata.past.versions(place.dir, place.name));
     co_return all;
 }
 

@@ -56,7 +56,7 @@ public:
     Metadata& metadata() { return client_.metadata; }
 
     Task<Result<Attributes>> stat(std::string path, Follow follow = Follow::kLast);
-    // Sorted by name. The whole directory; for huge ones use metadata.readDir.
+    // Sorted by name. The whole directory; for huge ones use DirectoryPages.
     Task<Result<std::vector<Listed>>> list(std::string path);
     // The same of a directory that is known; `path` is for messages.
     Task<Result<std::vector<Listed>>> listIn(InodeId dir, std::string path);
@@ -100,7 +100,7 @@ public:
 
 private:
     Task<Result<Attributes>> fill(FileWriter& writer, InodeId dir, std::string name, PutOptions options, Source& source);
-    Remover remover() const { return client_.metadata.remover(0, "skua"); }
+    Remover remover() const { return client_.metadata.names.remover(0, "skua"); }
     Client& client_;
 };
 

@@ -10,14 +10,14 @@ namespace {
 constexpr u32 kUmask = 022;
 constexpr u64 kOrderedWithin = 20 * kSecond, kAskForOrderEvery = 50 * kMillisecond;
 
-Remover gatewayOf(const Client& client) { return client.metadata.remover(0, "skua-s3"); }
+Remover gatewayOf(const Client& client) { return client.metadata.names.remover(0, "skua-s3"); }
 
 } // namespace
 
 Task<Result<Reached>> followNames(Client& client, InodeId from, std::vector<std::string> names, bool open) {
     Reached reached;
     for (shard::OpenPath ask{from, std::move(names), open};;) {
-        auto reply = co_await client.metadata.leases().query(groupOf(ask.inode.shard()), ask);
+        auto reply = co_await client.metadata.leases.query(groupOf(ask.inode.shard()), ask);
         if (reply.code() == Code::NotFound && !reached.steps.empty()) co_return std::move(reached);
         CO_TRY_OK(reply);
         const auto followed = static_cast<std::ptrdiff_t>(std::min(reply->steps.size(), ask.names.size()));
@@ -41,7 +41,7 @@ Task<Result<Described>> describe(Client& client, InodeId inode) {
 
 Task<Result<KeyQuery::Reply>> listInOrder(Client& client, KeyQuery query) {
     for (const u64 until = client.clock.now().value + kOrderedWithin; client.clock.now().value < until;) {
-        auto reply = co_await client.metadata.leases().query(groupOf(query.dir.shard()), query);
+        auto reply = co_await client.metadata.leases.query(groupOf(query.dir.shard()), query);
         if (!reply || !reply->ordering) co_return reply;
         co_await sleepFor(client.clock, kAskForOrderEvery);
     }
@@ -50,8 +50,8 @@ Task<Result<KeyQuery::Reply>> listInOrder(Client& client, KeyQuery query) {
 
 Task<Result<>> unlinkIfUnchanged(Client& client, InodeId dir, std::string name, Attributes file) {
     const Remover remover = gatewayOf(client);
-    const Metadata::Known version = expecting(file).version;
-    CO_TRY_OK(co_await client.metadata.unlinkEntry(dir, name, file.inode, false, remover, version));
+    const KnownContent version = expecting(file).version;
+    CO_TRY_OK(co_await client.metadata.names.unlink(dir, name, file.inode, false, remover, version));
     co_return Ok{};
 }
 
@@ -75,12 +75,12 @@ Task<Result<Described>> makeOrderedDirectory(Client& client, Described parent, s
     xattrs.insert(xattrs.end(), access.acls.begin(), access.acls.end());
     const shard::DirectoryTraits traits{rowsOf(xattrs), true};
     CO_TRY(const Attributes made,
-           co_await client.metadata.mkdir(parent.attributes.inode, name, access.mode, access.owner, traits));
+           co_await client.metadata.names.mkdir(parent.attributes.inode, name, access.mode, access.owner, traits));
     co_return Described{made, traits.xattrs};
 }
 
 Task<Result<>> removeUnusedDirectory(Client& client, InodeId dir, std::string name, Xattr xattr) {
-    return client.metadata.rmdir(dir, std::move(name), gatewayOf(client), shard::Xattr{xattr.name, {xattr.value}});
+    return client.metadata.names.rmdir(dir, std::move(name), gatewayOf(client), shard::Xattr{xattr.name, {xattr.value}});
 }
 
 } // namespace skua::client

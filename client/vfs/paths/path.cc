@@ -75,7 +75,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
     for (auto name = walk.next(); name; name = walk.next()) {
         const InodeId dir = walk.here().attributes.inode;
         const auto named = [&] { return joinPath(textOf(way), *name); };
-        const auto entry = co_await metadata.lookup(dir, *name);
+        const auto entry = co_await metadata.inodes.lookup(dir, *name);
         if (entry.code() == Code::NotFound && walk.atLastName()) co_return Place{dir, *name, {}, named()};
         if (entry.code() == Code::NotFound && make) {
             CO_TRY_AT(textOf(way), Access access, co_await accessIn(metadata, dir, *make, S_IFDIR));
@@ -88,7 +88,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
         CO_TRY_OK_AT(named(), entry);
         CO_TRY(const bool follows, walk.follows(entry->attributes.mode));
         if (follows) {
-            CO_TRY_AT(named(), const std::string target, co_await metadata.readLink(entry->inode));
+            CO_TRY_AT(named(), const std::string target, co_await metadata.inodes.readLink(entry->inode));
             CO_TRY_OK(walk.expand(target));
         } else if (!walk.enter({*name, entry->attributes}, entry->attributes.mode)) {
             co_return Error(Code::NotDirectory, textOf(way));
@@ -98,7 +98,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
     if (way.size() > 1) {
         place.dir = way[way.size() - 2].attributes.inode;
     } else {
-        CO_TRY_AT(path, place.attributes, co_await metadata.getAttr(metadata.root()));
+        CO_TRY_AT(path, place.attributes, co_await metadata.inodes.getAttr(metadata.root()));
     }
     co_return place;
 }

@@ -12,13 +12,13 @@ Result<GroupId> Uploads::groupFor(const UploadName& name) const {
 Task<Result<UploadName>> Uploads::begin(InodeId dir, std::string bucket, std::string key, Owner owner, Xattrs kept) {
     shard::BeginUpload request{dir, std::move(bucket), std::move(key), {}, {}, owner.uid, owner.gid, rowsOf(kept)};
     for (int attempt = 0;; attempt++) {
-        CO_TRY(const NewId id, co_await client_.metadata.reservations().take(dir.shard()));
+        CO_TRY(const NewId id, co_await client_.metadata.reservations.take(dir.shard()));
         request.reservation = id.reservation();
         request.content = id.content();
-        const auto reply = co_await client_.metadata.leases().mutate(groupOf(dir.shard()), request);
+        const auto reply = co_await client_.metadata.leases.mutate(groupOf(dir.shard()), request);
         if (reply) co_return reply->upload;
         if (reply.code() != Code::Expired || attempt > 0) co_return reply.error();
-        client_.metadata.reservations().drop(dir.shard(), id.reservation());
+        client_.metadata.reservations.drop(dir.shard(), id.reservation());
     }
 }
 
@@ -26,7 +26,7 @@ Task<Result<UploadInfo>> Uploads::get(UploadName name, u32 after, u32 most) {
     CO_TRY(const GroupId group, groupFor(name));
     std::vector<Part> parts;
     for (shard::GetUpload ask{name, after, most};;) {
-        CO_TRY(auto reply, co_await client_.metadata.leases().query(group, ask));
+        CO_TRY(auto reply, co_await client_.metadata.leases.query(group, ask));
         std::ranges::move(reply.parts, std::back_inserter(parts));
         if (reply.state == UploadState::kFinished) parts.clear();
         if (!reply.more || parts.empty() || parts.size() >= most)
@@ -39,7 +39,7 @@ Task<Result<UploadInfo>> Uploads::get(UploadName name, u32 after, u32 most) {
 
 Task<Result<>> Uploads::addPart(UploadInfo upload, u32 number, u64 size, Source& source, std::function<std::string()> sums) {
     if (size > shard::kPartStride) co_return Error(Code::TooLarge, "a part has at most 8 GiB");
-    CO_TRY(Policy policy, co_await client_.metadata.policyOf(upload.dir));
+    CO_TRY(Policy policy, co_await client_.metadata.policies.of(upload.dir));
     while (size > u64{shard::kMostSpansInPart} * geometry::maxSpan(policy)) policy.span = 2 * geometry::maxSpan(policy);
     CO_TRY_OK(co_await client_.spaceWait.checkFile(policy, size));
     FileWriter writer(client_, std::move(policy), FileWriter::Part{upload.name.content, shard::offsetOfPart(number)});
@@ -57,8 +57,8 @@ Task<Result<>> Uploads::writePart(FileWriter& writer, shard::AddPart request, So
     request.reservation = writer.reservation();
     request.spans = std::move(written.spans);
     request.sums.value = sums();
-    const auto added = co_await client_.metadata.addPart(std::move(request));
-    if (added.code() == Code::Expired) client_.metadata.reservations().drop(writer.content().shard(), writer.reservation());
+    const auto added = co_await client_.metadata.contents.addPart(std::move(request));
+    if (added.code() == Code::Expired) client_.metadata.reservations.drop(writer.content().shard(), writer.reservation());
     CO_TRY_OK(added);
     co_return Ok{};
 }
@@ -72,7 +72,7 @@ Task<Result<>> Uploads::finish(UploadName name, InodeId dir, std::vector<Part> p
     for (;;) {
         if (options.prepare) CO_TRY_OK(co_await options.prepare(name.content, options));
         setOptions(request, options);
-        const auto reply = co_await client_.metadata.leases().mutate(group, request);
+        const auto reply = co_await client_.metadata.leases.mutate(group, request);
         if (reply && reply->finished) co_return Ok{};
         if (!reply && (reply.code() != Code::Conflict || !options.prepare)) co_return reply.error();
     }
@@ -81,13 +81,13 @@ Task<Result<>> Uploads::finish(UploadName name, InodeId dir, std::vector<Part> p
 Task<Result<>> Uploads::abort(UploadName name) {
     CO_TRY(const GroupId group, groupFor(name));
     const shard::AbortUpload request{name};
-    CO_TRY_OK(co_await client_.metadata.leases().mutate(group, request));
+    CO_TRY_OK(co_await client_.metadata.leases.mutate(group, request));
     co_return Ok{};
 }
 
 // The page ends where the first of the shards' answers ends.
 Task<> Uploads::listIn(ShardId shard, shard::ListUploads request, Result<Page>& into) {
-    auto reply = co_await client_.metadata.leases().query(groupOf(shard), request);
+    auto reply = co_await client_.metadata.leases.query(groupOf(shard), request);
     if (!reply) into = reply.error();
     if (!into) co_return Ok{};
     std::ranges::move(reply->uploads, std::back_inserter(into->uploads));

@@ -13,7 +13,7 @@ bool isStoredXattr(std::string_view name) {
 }
 
 Task<Result<std::vector<std::string>>> xattrNamesOf(Metadata& metadata, InodeId inode) {
-    auto names = co_await metadata.listXattr(inode);
+    auto names = co_await metadata.inodes.listXattr(inode);
     if (names) std::erase(*names, kUndeleteXattr);
     co_return names;
 }
@@ -22,7 +22,7 @@ Task<Result<Xattrs>> xattrsOf(Metadata& metadata, Attributes attributes) {
     CO_TRY(const auto names, co_await xattrNamesOf(metadata, attributes.inode));
     Xattrs all;
     for (const std::string& name : names) {
-        auto value = co_await metadata.getXattr(attributes.inode, name);
+        auto value = co_await metadata.inodes.getXattr(attributes.inode, name);
         if (value.code() == Code::NoAttribute) continue;
         if (!value) co_return value.error();
         if (auto acl = Acl::parse(*value); acl && name == kAccessAcl) {
@@ -35,7 +35,7 @@ Task<Result<Xattrs>> xattrsOf(Metadata& metadata, Attributes attributes) {
 }
 
 Task<Result<>> storeXattr(Metadata& metadata, InodeId inode, std::string name, std::string value) {
-    return metadata.setXattr(inode, std::move(name), std::move(value), shard::XattrMode::kAny);
+    return metadata.inodes.setXattr(inode, std::move(name), std::move(value), shard::XattrMode::kAny);
 }
 
 } // namespace skua::client

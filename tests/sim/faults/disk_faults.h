@@ -32,7 +32,7 @@ private:
     Task<> set(BlockServiceId disk, registry::DiskState state);
     Task<bool> isEmpty(BlockServiceId disk);
     Task<> remove(BlockServiceId disk);
-    net::GroupCaller& caller() { return admin_->client.metadata.caller(); }
+    net::GroupCaller& caller() { return admin_->client.metadata.caller; }
 
     Cluster& cluster_;
     World& world_;

@@ -10,7 +10,7 @@ constexpr u32 kBurst = 200;
 
 // The root has no such name, so the request changes nothing even if it commits.
 Task<> logOneEntry(ClientLife& life) {
-    auto removed = co_await life.client.metadata.unlink(kRoot, "never-made");
+    auto removed = co_await life.client.metadata.names.unlink(kRoot, "never-made");
     if (removed) life.world.fail("a name that was never made has been removed");
     co_return Ok{};
 }

@@ -65,7 +65,7 @@ client::Edit Editors::drawEdit(u32 number) {
 }
 
 Task<> Editors::compare(ClientLife& life, u32 number) {
-    auto opened = co_await life.client.metadata.open(file_);
+    auto opened = co_await life.client.metadata.contents.open(file_);
     if (!opened) co_return Ok{};
     client::FileReader reader(life.client, std::move(*opened));
     const auto pieces = co_await reader.pieces(0, plain_.size());

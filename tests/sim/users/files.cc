@@ -94,7 +94,7 @@ Task<Result<shard::NewContent>> Worker::fresh(Life life, client::NewId id, Conte
             stage.content = content;
             stage.spans = std::move(c.spans);
             c.spans.clear();
-            auto staged = co_await life->client.metadata.stageSpans(stage);
+            auto staged = co_await life->client.metadata.contents.stageSpans(stage);
             if (life->dead) co_return Error(Code::Denied, "dead");
             if (!staged) co_return staged.error(); // given up: the sweep finds its blocks
             world_.count("spans staged");
@@ -124,7 +124,7 @@ Task<> Worker::create(Life life, Arena& arena) {
     op.dir = anyDir(arena);
     op.name = anyName(arena);
     op.mode = 0600 + static_cast<u32>(world_.random.below(0100));
-    auto id = co_await life->client.metadata.reservations().take(op.dir.shard());
+    auto id = co_await life->client.metadata.reservations.take(op.dir.shard());
     if (!id) co_return Ok{};
     shard::CommitFile commit;
     commit.dir = op.dir;
@@ -146,11 +146,11 @@ Task<> Worker::create(Life life, Arena& arena) {
     for (const shard::SpanWithProofs& s : commit.content.spans)
         for (const BlockRef& b : s.span.blocks)
             if (b.service.value != 0) give_back.blocks.push_back(b);
-    auto reply = co_await life->client.metadata.commitFile(std::move(commit));
+    auto reply = co_await life->client.metadata.contents.commitFile(std::move(commit));
     // Whatever became of it: what was committed stays.
     if (!give_back.blocks.empty() && !life->dead && world_.random.oneIn(10)) {
         world_.count("blocks given back after a commit");
-        (void)co_await life->client.metadata.abandonBlocks(std::move(give_back));
+        (void)co_await life->client.metadata.contents.abandonBlocks(std::move(give_back));
     }
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
@@ -170,7 +170,7 @@ Task<> Worker::create(Life life, Arena& arena) {
 Task<> Worker::content(Life life, Arena& arena) {
     const InodeId inode = anyFile(arena);
     if (inode.none()) co_return Ok{};
-    auto id = co_await life->client.metadata.reservations().take(inode.shard());
+    auto id = co_await life->client.metadata.reservations.take(inode.shard());
     if (!id) co_return Ok{};
     Op op;
     op.kind = Kind::kSetContent;
@@ -183,7 +183,7 @@ Task<> Worker::content(Life life, Arena& arena) {
     set.content = std::move(*content);
     op.content = set.content.content.value;
     const u32 number = invoke(arena, std::move(op));
-    auto reply = co_await life->client.metadata.setContent(std::move(set), InodeId());
+    auto reply = co_await life->client.metadata.contents.setContent(std::move(set), InodeId());
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
@@ -201,7 +201,7 @@ Task<> Worker::edit(Life life, Arena& arena) {
     look.inode = inode;
     const u32 looked = invoke(arena, look);
     const u64 asked = world_.now();
-    auto open = co_await life->client.metadata.open(inode);
+    auto open = co_await life->client.metadata.contents.open(inode);
     Heard first;
     const Error* none = open ? nullptr : &open.error();
     if (took(life, arena, looked, none, first) == Took::kNothing) co_return Ok{};
@@ -212,7 +212,7 @@ Task<> Worker::edit(Life life, Arena& arena) {
         co_return Ok{};
     }
     remember(*open, asked);
-    auto id = co_await life->client.metadata.reservations().take(inode.shard());
+    auto id = co_await life->client.metadata.reservations.take(inode.shard());
     if (!id) co_return Ok{};
     const ContentId content = open->attributes.content;
     shard::EditContent edit;
@@ -261,11 +261,11 @@ Task<> Worker::edit(Life life, Arena& arena) {
         for (const auto& s : edit.spans) op.data.pieces.push_back({s.span.offset, s.span.bytes(), tagOf(s.span)});
     }
     const u32 number = invoke(arena, std::move(op));
-    auto reply = co_await life->client.metadata.editContent(std::move(edit));
+    auto reply = co_await life->client.metadata.contents.edit(std::move(edit));
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
-    if (reply) heard.detail = textOf(*reply);
+    if (reply) heard.detail = textOf(reply->attributes);
     hear(arena, number, heard);
     co_return Ok{};
 }

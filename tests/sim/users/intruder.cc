@@ -36,7 +36,7 @@ Task<> Intruder::tryOne(ClientLife& life) {
     const GroupId group = to_coordinator ? kCoordinatorGroup : groupOf(known[any_.random().below(known.size())].shard());
     const std::string body = to_coordinator ? wire::encode(any_.draw<cdc::Request>()) : wire::encode(any_.draw<shard::Request>());
     const bool logged = to_coordinator ? !net::isOneOf<cdc::Pending, cdc::Check>(body) : body[0] >= shard::ReserveIds::kTag;
-    const auto answer = co_await life.client.metadata.caller().run(group, body, logged, false, kLevel);
+    const auto answer = co_await life.client.metadata.caller.run(group, body, logged, false, kLevel);
     cluster_.world.count("an intruder tries a request");
     for (const InodeId inode : known)
         if (answer && inode != volume_ && answer->contains(wire::encode(inode)))

@@ -41,7 +41,7 @@ Task<> Lockers::makeFiles(ClientLife& life) {
     making_ = true;
     auto& metadata = life.client.metadata;
     while (files_.size() < kFiles && !life.dead) {
-        auto id = co_await metadata.reservations().take(metadata.root().shard());
+        auto id = co_await metadata.reservations.take(metadata.root().shard());
         if (!id) continue;
         shard::CommitFile commit;
         commit.dir = metadata.root();
@@ -50,7 +50,7 @@ Task<> Lockers::makeFiles(ClientLife& life) {
         commit.inode = id->inode(InodeType::kFile);
         commit.content.content = id->content();
         commit.content.inline_bytes.emplace();
-        auto made = co_await metadata.commitFile(commit);
+        auto made = co_await metadata.contents.commitFile(commit);
         if (made) files_.push_back(made->attributes.inode);
     }
     making_ = false;
@@ -76,7 +76,7 @@ Task<> Lockers::work(Life life, u32 number) {
 void Lockers::got(const Life& life, u32 number, InodeId file) {
     Holder& holder = holders_[file];
     if (holder.life && holder.life != life) {
-        if (!holder.life->dead && holder.life->client.metadata.locks().hold(file))
+        if (!holder.life->dead && holder.life->client.metadata.locks.hold(file))
             world_.fail(fmt::format("lockers {} and {} both rely on the lock of file {:x}", holder.number, number, file.value));
         world_.count("a lock goes to another client after its session has ended");
     }
@@ -84,7 +84,7 @@ void Lockers::got(const Life& life, u32 number, InodeId file) {
 }
 
 Task<> Lockers::take(Life life, u32 number, InodeId file) {
-    client::FileLocks& locks = life->client.metadata.locks();
+    client::FileLocks& locks = life->client.metadata.locks;
     FileLock lock;
     lock.owner = 1;
     if (file == files_[0]) lock.kind = LockKind::kRange;
@@ -133,7 +133,7 @@ Task<> Lockers::take(Life life, u32 number, InodeId file) {
         world_.count("a client hears that its lock has ended");
         shard::SetContent set; // whatever it wants to write
         set.inode = file;
-        const auto refused = co_await life->client.metadata.setContent(set, InodeId());
+        const auto refused = co_await life->client.metadata.contents.setContent(set, InodeId());
         if (refused || refused.code() == Code::Invalid) world_.fail("what was written under a lost lock is not refused as such");
         if (life->dead) co_return Ok{};
         locks.forget(file);

@@ -1,5 +1,6 @@
 // What workers do with names, attributes and the past.
 #include <algorithm>
+#include "client/tree/policy.h"
 #include "tests/sim/users/worker.h"
 
 namespace skua::sim {
@@ -12,7 +13,7 @@ Task<> Worker::verify(Life life, Arena& arena, InodeId dir, std::string name) {
     op.dir = dir;
     op.name = name;
     const u32 number = invoke(arena, std::move(op));
-    auto reply = co_await life->client.metadata.lookup(dir, name);
+    auto reply = co_await life->client.metadata.inodes.lookup(dir, name);
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
@@ -52,7 +53,7 @@ Task<> Worker::names(Life life, Arena& arena) {
         op.kind = Kind::kMkdir;
         op.mode = 0755;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.mkdir(dir, name, 0755, client::Owner());
+        auto reply = co_await m.names.mkdir(dir, name, 0755, client::Owner());
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (reply && what == Took::kAnswer) {
@@ -64,7 +65,7 @@ Task<> Worker::names(Life life, Arena& arena) {
         op.text = "to/" + std::to_string(++tags_);
         const std::string target = op.text;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.symlink(dir, name, target, client::Owner());
+        auto reply = co_await m.names.symlink(dir, name, target, client::Owner());
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (reply && what == Took::kAnswer) {
@@ -78,7 +79,7 @@ Task<> Worker::names(Life life, Arena& arena) {
         const InodeId expected = op.inode;
         const bool hold = world_.random.oneIn(3);
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.unlinkEntry(dir, name, expected, hold);
+        auto reply = co_await m.names.unlink(dir, name, expected, hold);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (reply && what == Took::kAnswer) {
@@ -88,7 +89,7 @@ Task<> Worker::names(Life life, Arena& arena) {
     } else {
         op.kind = Kind::kRmdir;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.rmdir(dir, name);
+        auto reply = co_await m.names.rmdir(dir, name);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
     }
@@ -128,7 +129,7 @@ Task<> Worker::moves(Life life, Arena& arena, bool exchange) {
         look.dir = dir;
         look.name = name;
         const u32 looked = invoke(arena, look);
-        auto there = co_await m.lookup(dir, name);
+        auto there = co_await m.inodes.lookup(dir, name);
         const Error* error = there ? nullptr : &there.error();
         Heard seen;
         if (took(life, arena, looked, error, seen) == Took::kNothing) co_return Ok{};
@@ -149,7 +150,7 @@ Task<> Worker::moves(Life life, Arena& arena, bool exchange) {
     const u32 number = invoke(arena, std::move(op));
     if (!exchange) arena.target = dir2, arena.target_name = name2, arena.carried = moved;
     arena.moving++;
-    auto reply = co_await m.rename(dir, name, dir2, name2, moved, flags);
+    auto reply = co_await m.names.rename(dir, name, dir2, name2, moved, flags);
     arena.moving--;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) {
@@ -175,7 +176,7 @@ Task<> Worker::link(Life life, Arena& arena) {
     const InodeId dir = op.dir;
     const std::string name = op.name;
     const u32 number = invoke(arena, std::move(op));
-    auto reply = co_await life->client.metadata.link(inode, dir, name);
+    auto reply = co_await life->client.metadata.names.link(inode, dir, name);
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) {
@@ -206,7 +207,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         op.dir = anyDir(arena);
         const InodeId dir = op.dir;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.readDir(dir, 0, 4096, false);
+        auto reply = co_await m.inodes.readDir(dir, 0, 4096, false);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (what == Took::kNothing) co_return Ok{};
@@ -224,7 +225,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         op.inode = arena.links[world_.random.below(arena.links.size())];
         const InodeId inode = op.inode;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.readLink(inode);
+        auto reply = co_await m.inodes.readLink(inode);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (what == Took::kNothing) co_return Ok{};
@@ -234,7 +235,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         op.kind = Kind::kGetAttr;
         op.inode = file;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.getAttr(file);
+        auto reply = co_await m.inodes.getAttr(file);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (what == Took::kNothing) co_return Ok{};
@@ -245,7 +246,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         op.inode = file;
         number = invoke(arena, std::move(op));
         const u64 asked = world_.now();
-        auto reply = co_await m.open(file);
+        auto reply = co_await m.contents.open(file);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (what == Took::kNothing) co_return Ok{};
@@ -280,14 +281,14 @@ Task<> Worker::attributes(Life life, Arena& arena) {
         set.inode = inode;
         set.mode = op.mode;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.setAttr(set);
+        auto reply = co_await m.inodes.setAttr(set);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (reply && what == Took::kAnswer) heard.detail = textOf(*reply);
     } else if (which == 1) {
         op.kind = Kind::kRemoveXattr;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.removeXattr(inode, name);
+        auto reply = co_await m.inodes.removeXattr(inode, name);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
     } else {
@@ -297,7 +298,7 @@ Task<> Worker::attributes(Life life, Arena& arena) {
         const std::string value = op.text;
         const shard::XattrMode mode = static_cast<shard::XattrMode>(op.xattr_mode);
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.setXattr(inode, name, value, mode);
+        auto reply = co_await m.inodes.setXattr(inode, name, value, mode);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
     }
@@ -314,7 +315,7 @@ Task<> Worker::past(Life life, Arena& arena) {
         dir = arena.bringing->first;
         entry = arena.bringing->second;
     } else {
-        auto list = co_await m.listPast(dir);
+        auto list = co_await m.past.list(dir);
         if (life->dead || !list || list->empty()) co_return Ok{};
         entry = (*list)[world_.random.oneIn(2) ? 0 : world_.random.below(list->size())];
     }
@@ -327,7 +328,7 @@ Task<> Worker::past(Life life, Arena& arena) {
     if (world_.random.oneIn(4)) {
         op.kind = Kind::kPurge;
         const u32 number = invoke(arena, std::move(op));
-        auto reply = co_await m.purgeEntry(dir, entry.name, entry.until);
+        auto reply = co_await m.past.purgeEntry(dir, entry.name, entry.until);
         const Error* error = reply ? nullptr : &reply.error();
         if (took(life, arena, number, error, heard) == Took::kAnswer) hear(arena, number, heard);
         co_return Ok{};
@@ -339,7 +340,7 @@ Task<> Worker::past(Life life, Arena& arena) {
     const std::string name = op.name2;
     const u32 number = invoke(arena, std::move(op));
     arena.bringing.emplace(dir, entry);
-    auto reply = co_await m.undelete(dir, entry.name, entry.until, entry.inode, to, name);
+    auto reply = co_await m.past.undelete(dir, entry.name, entry.until, entry.inode, to, name);
     arena.bringing.reset();
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) {
@@ -360,11 +361,11 @@ Task<> Worker::pastContents(Life life, Arena& arena) {
     client::Metadata& m = life->client.metadata;
     shard::PastContents ask{inode};
     const u64 looked = world_.now();
-    auto list = co_await m.caller().query(groupOf(inode.shard()), ask);
+    auto list = co_await m.caller.query(groupOf(inode.shard()), ask);
     if (life->dead || !list || list->contents.empty()) co_return Ok{};
     const shard::PastContent past = list->contents[world_.random.below(list->contents.size())];
     if (world_.random.oneIn(3)) {
-        (void)co_await m.purgeContent(inode, past.until);
+        (void)co_await m.past.purgeContent(inode, past.until);
         co_return Ok{};
     }
     Op op;
@@ -373,7 +374,7 @@ Task<> Worker::pastContents(Life life, Arena& arena) {
     op.content = past.content.value;
     op.looked = looked;
     const u32 number = invoke(arena, std::move(op));
-    auto reply = co_await m.restoreContent(inode, past.until, InodeId());
+    auto reply = co_await m.past.restoreContent(inode, past.until, InodeId());
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
@@ -388,18 +389,18 @@ Task<> Worker::other(Life life, Arena& arena) {
     const InodeId file = anyFile(arena), dir = anyDir(arena);
     switch (world_.random.below(4)) {
         case 0:
-            if (!file.none()) (void)co_await m.hold(file, false);
+            if (!file.none()) (void)co_await m.inodes.hold(file, false);
             break;
         case 1: (void)co_await m.usage(); break;
         case 2: {
             Policy own;
             own.retention = 1 + (world_.random.oneIn(2) ? 0 : world_.random.between(30 * kMinute, 2 * kHour));
-            (void)co_await m.setPolicy(dir, own);
+            (void)co_await client::setPolicy(m, dir, own);
             break;
         }
         default: {
             const std::string name = anyName(arena);
-            (void)co_await m.versions(dir, name);
+            (void)co_await m.past.versions(dir, name);
         }
     }
     co_return Ok{};

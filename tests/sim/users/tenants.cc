@@ -14,14 +14,14 @@ Task<> doze(ClientLife& life, u64 ns) {
 }
 
 Task<> countIfMoved(ClientLife& life, cdc::Rename rename, u32& moved) {
-    const auto done = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, rename);
+    const auto done = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, rename);
     moved += done.has_value();
     co_return Ok{};
 }
 
 Task<> removeNothing(ClientLife& life, InodeId dir) {
     const std::string absent = "absent";
-    (void)co_await life.client.metadata.unlink(dir, absent);
+    (void)co_await life.client.metadata.names.unlink(dir, absent);
     co_return Ok{};
 }
 
@@ -50,9 +50,9 @@ void Tenants::live(u32 node) {
     life->self = life;
     Tenant& me = tenants_.emplace_back(Tenant{life, node});
     client::Metadata& metadata = life->client.metadata;
-    metadata.watches().start({[&me](const shard::Notice& notice) { me.notices += notice.inode == me.watched; },
-                              [&me](ShardId shard) { me.notices += shard == me.watched.shard(); }});
-    metadata.leases().start(
+    metadata.watches.start({[&me](const shard::Notice& notice) { me.notices += notice.inode == me.watched; },
+                            [&me](ShardId shard) { me.notices += shard == me.watched.shard(); }});
+    metadata.leases.start(
         client::Commit::kLater,
         [this, &me](const shard::Decision&, const Error& why) {
             me.losses++;
@@ -72,7 +72,7 @@ Task<> Tenants::work(std::shared_ptr<ClientLife> life, Tenant& me) {
             co_await doze(*life, kMinute);
         } else if (home_.none()) {
             const std::string name = fmt::format("tenants-{}", ++names_);
-            const auto made = co_await life->client.metadata.mkdir(life->client.metadata.root(), name, 0755, kTenantOwner);
+            const auto made = co_await life->client.metadata.names.mkdir(life->client.metadata.root(), name, 0755, kTenantOwner);
             if (made && home_.none()) home_ = made->inode;
         } else if (random_.oneIn(10)) {
             co_await moveCrosswise(*life);
@@ -106,24 +106,24 @@ Task<> Tenants::fill(ClientLife& life, Tenant& me) {
     client::Metadata& metadata = life.client.metadata;
     const std::string name = fmt::format("room-{}", ++names_);
     // Not Metadata::mkdir: it asks the registry for the level, and here only the groups know it.
-    const auto id = co_await metadata.reservations().take(home_.shard());
+    const auto id = co_await metadata.reservations.take(home_.shard());
     if (!id) co_return Ok{};
     const InodeId dir = InodeId::make(InodeType::kDirectory, id->counter | InodeId::kByShard, home_.shard());
     const shard::MakeDirHere request{home_, name, id->reservation(), dir, 0755, 1, 1};
-    const auto made = co_await metadata.leases().mutate(groupOf(dir.shard()), request);
-    if (!made || !metadata.leases().holds(dir)) co_return Ok{};
+    const auto made = co_await metadata.leases.mutate(groupOf(dir.shard()), request);
+    if (!made || !metadata.leases.holds(dir)) co_return Ok{};
     world_.count("a directory is leased");
     Room& room = rooms_.emplace_back(Room{dir, &me});
     const u64 losses = me.losses, count = random_.below(40);
     while (room.made < count && me.losses == losses && !life.dead) {
         const std::string next = std::to_string(room.made);
-        const auto link = co_await metadata.symlink(room.dir, next, name, kTenantOwner);
+        const auto link = co_await metadata.names.symlink(room.dir, next, name, kTenantOwner);
         if (!link || life.dead) co_return Ok{};
         room.made++;
         mishap(life, me);
         co_await doze(life, 1 + random_.below(60 * kMillisecond));
     }
-    const auto synced = co_await metadata.leases().settle(room.dir.shard());
+    const auto synced = co_await metadata.leases.settle(room.dir.shard());
     if (!synced || me.losses != losses) co_return Ok{};
     if (room.incomplete) world_.fail("a visitor has missed names that the holder of the lease had made before");
     room.durable = room.made;
@@ -133,10 +133,10 @@ Task<> Tenants::fill(ClientLife& life, Tenant& me) {
 Task<> Tenants::visit(ClientLife& life, Tenant& me, Room& room) {
     if (room.holder == &me) co_return Ok{};
     const Room before = room;
-    const auto listed = co_await life.client.metadata.readDir(room.dir, 0, 100);
+    const auto listed = co_await life.client.metadata.inodes.readDir(room.dir, 0, 100);
     if (!listed) co_return Ok{};
     world_.count("a client looks into a directory that another one has leased");
-    if (const auto holder = room.holder->life.lock(); holder && holder->client.metadata.leases().holdsNew(room.dir))
+    if (const auto holder = room.holder->life.lock(); holder && holder->client.metadata.leases.holdsNew(room.dir))
         world_.fail("a client has listed a directory while another one relies on its lease");
     const u64 count = listed->entries.size();
     // A holder that has been told of a loss may have gone on with the next name.
@@ -152,7 +152,7 @@ Task<> Tenants::visit(ClientLife& life, Tenant& me, Room& room) {
 Task<> Tenants::useHall(ClientLife& life, Tenant& me) {
     if (halls_.empty() || random_.oneIn(5)) {
         const cdc::MakeDir make{home_, fmt::format("hall-{}", ++names_), 0755, 1, 1};
-        const auto made = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, make);
+        const auto made = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, make);
         if (made) halls_.push_back({made->made.inode});
         co_return Ok{};
     }
@@ -165,13 +165,13 @@ Task<> Tenants::useHall(ClientLife& life, Tenant& me) {
 }
 
 Task<> Tenants::rearrange(ClientLife& life, Tenant& me, Hall& hall) {
-    client::Leases& leases = life.client.metadata.leases();
+    client::Leases& leases = life.client.metadata.leases;
     names_++;
     hall.writer = &me;
     hall.losses = me.losses;
     hall.leased = false;
     // One change after the other is too slow for a burst here. So the lease is also asked for while requests are under way.
-    (void)co_await life.client.metadata.getAttr(hall.dir); // This begins the watch.
+    (void)co_await life.client.metadata.inodes.getAttr(hall.dir); // This begins the watch.
     TaskGroup burst;
     for (u64 n = 0; n <= client::LeaseWishes::kBurst; n++) burst.spawn(removeNothing(life, hall.dir));
     co_await burst.all();
@@ -200,28 +200,28 @@ Task<Result<>> Tenants::changeOneName(ClientLife& life, Hall& hall) {
     const std::string name = std::to_string(random_.below(kNames)), other = std::to_string(random_.below(kNames));
     Names next = hall.states.back();
     const bool there = next.erase(name) > 0, renames = there && name != other && random_.oneIn(2);
-    const auto found = co_await metadata.lookup(hall.dir, name);
+    const auto found = co_await metadata.inodes.lookup(hall.dir, name);
     if (found && (!there || found->attributes.nlink != 1)) co_return Error(Code::Exists, name);
     if (!found && (there || found.code() != Code::NotFound)) co_return found.error();
     if (!there || renames) next.insert(there ? other : name);
     hall.states.push_back(std::move(next));
     if (!there) {
-        CO_TRY_OK(co_await metadata.symlink(hall.dir, name, other, kTenantOwner));
+        CO_TRY_OK(co_await metadata.names.symlink(hall.dir, name, other, kTenantOwner));
     } else if (renames) {
-        CO_TRY_OK(co_await metadata.rename(hall.dir, name, hall.dir, other, found->inode));
+        CO_TRY_OK(co_await metadata.names.rename(hall.dir, name, hall.dir, other, found->inode));
     } else {
-        CO_TRY_OK(co_await metadata.unlink(hall.dir, name));
+        CO_TRY_OK(co_await metadata.names.unlink(hall.dir, name));
     }
     hall.made = hall.states.size() - 1;
     if (!there || renames) co_return Ok{};
-    const auto removed = co_await metadata.getAttr(found->inode);
+    const auto removed = co_await metadata.inodes.getAttr(found->inode);
     if (removed && removed->nlink != 0) co_return Error(Code::Exists, "a link of the removed " + name);
     co_return Ok{};
 }
 
 Task<> Tenants::inspect(ClientLife& life, Hall& hall) {
     const u64 made = hall.made, durable = hall.durable;
-    const auto listed = co_await life.client.metadata.readDir(hall.dir, 0, 1000);
+    const auto listed = co_await life.client.metadata.inodes.readDir(hall.dir, 0, 1000);
     // A writer that has been told of a loss may have gone on with the next change.
     if (!listed || (hall.writer && hall.writer->losses != hall.losses)) co_return Ok{};
     Names seen;
@@ -243,10 +243,10 @@ Task<> Tenants::inspect(ClientLife& life, Hall& hall) {
 // The coordinator's steps may be admitted before a lease is granted, and applied afterwards.
 Task<> Tenants::passThrough(ClientLife& life, Hall& hall) {
     const cdc::MakeDir make{hall.dir, fmt::format("guest-{}", ++names_), 0755, 1, 1};
-    const auto made = co_await life.client.metadata.leases().mutate(kCoordinatorGroup, make);
+    const auto made = co_await life.client.metadata.leases.mutate(kCoordinatorGroup, make);
     if (!made) co_return Ok{};
     const cdc::Rename leave{hall.dir, make.name, home_, make.name, made->made.inode, false};
-    const auto left = co_await life.client.metadata.leases().mutate(kCoordinatorGroup, leave);
+    const auto left = co_await life.client.metadata.leases.mutate(kCoordinatorGroup, leave);
     if (left.code() == Code::NotFound) world_.fail("a lease has made the coordinator lose a name");
     co_return Ok{};
 }
@@ -256,12 +256,12 @@ Task<> Tenants::moveCrosswise(ClientLife& life) {
     std::vector<cdc::Rename> renames(2);
     for (std::size_t i = 0; i < 2; i++) {
         cdc::MakeDir make{home_, fmt::format("crossed-{}", ++names_), 0755, 1, 1};
-        const auto top = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, make);
+        const auto top = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, make);
         if (!top) co_return Ok{};
         renames[i].from_dir = home_;
         renames[i].from_name = renames[i].to_name = make.name;
         renames[i].moved = make.dir = top->made.inode;
-        const auto child = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, make);
+        const auto child = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, make);
         if (!child) co_return Ok{};
         renames[1 - i].to_dir = child->made.inode;
     }
@@ -277,18 +277,18 @@ Task<> Tenants::watch(ClientLife& life, Tenant& me) {
     client::Metadata& metadata = life.client.metadata;
     // The coordinator makes both directories, so the shard does not take the second one for this client's own change.
     cdc::MakeDir make{home_, fmt::format("watched-{}", ++names_), 0755, 1, 1};
-    const auto made = co_await metadata.caller().mutate(kCoordinatorGroup, make);
+    const auto made = co_await metadata.caller.mutate(kCoordinatorGroup, make);
     if (!made) co_return Ok{};
     make.dir = me.watched = made->made.inode;
-    const client::Watches::Asking keeps_watching(metadata.watches(), me.watched.shard());
+    const client::Watches::Asking keeps_watching(metadata.watches, me.watched.shard());
     co_await doze(life, 2 * kSecond); // the watch begins with a gap
     const u64 notices = me.notices, begun = world_.now();
-    const auto looked = co_await metadata.getAttr(me.watched);
+    const auto looked = co_await metadata.inodes.getAttr(me.watched);
     co_await doze(life, random_.below(15 * kSecond));
-    const auto changed = co_await metadata.caller().mutate(kCoordinatorGroup, make);
+    const auto changed = co_await metadata.caller.mutate(kCoordinatorGroup, make);
     if (!looked || !changed || world_.now() > begun + 20 * kSecond) co_return Ok{};
     world_.count("a watched directory has changed");
-    for (int polls = 0; me.notices == notices && !life.dead; polls += metadata.watches().alive(me.watched.shard())) {
+    for (int polls = 0; me.notices == notices && !life.dead; polls += metadata.watches.alive(me.watched.shard())) {
         if (polls == 3) world_.fail("a watch is alive, and has missed a change");
         co_await doze(life, 10 * kSecond);
     }

@@ -79,7 +79,7 @@ Task<Result<>> Uploaders::uploadOne(ClientLife& life, std::string name) {
     client::Edit edit;
     edit.inode = InodeId::make(InodeType::kFile, begun.content.counter(), begun.content.shard());
     CO_TRY_OK(co_await compare(life, edit.inode, expected));
-    CO_TRY(edit.policy, co_await life.client.metadata.policyOf(dir_));
+    CO_TRY(edit.policy, co_await life.client.metadata.policies.of(dir_));
     const u64 offset = random_.below(expected.size() + 1);
     const std::string bytes(1 + random_.below(20'000), 'e');
     edit.pieces.push_back({offset, Buffer::copyOf(bytes)});
@@ -92,7 +92,7 @@ Task<Result<>> Uploaders::uploadOne(ClientLife& life, std::string name) {
 }
 
 Task<> Uploaders::restore(ClientLife& life, client::Version gone, std::string name, u32& restored) {
-    const auto back = co_await life.client.metadata.undelete(dir_, gone.name, gone.until, gone.inode, dir_, name);
+    const auto back = co_await life.client.metadata.past.undelete(dir_, gone.name, gone.until, gone.inode, dir_, name);
     if (back && ++restored > 1) world_.fail("a removed directory has come back under two names");
     co_return Ok{};
 }
@@ -100,9 +100,9 @@ Task<> Uploaders::restore(ClientLife& life, client::Version gone, std::string na
 // The coordinator's steps change the index, too. Of two that restore the same directory, only one may succeed.
 Task<Result<>> Uploaders::removeAndRestore(ClientLife& life, std::string name) {
     const client::Owner root;
-    CO_TRY_OK(co_await life.client.metadata.mkdir(dir_, name, 0755, root));
-    CO_TRY_OK(co_await life.client.metadata.rmdir(dir_, name));
-    CO_TRY(const auto past, co_await life.client.metadata.versions(dir_, name));
+    CO_TRY_OK(co_await life.client.metadata.names.mkdir(dir_, name, 0755, root));
+    CO_TRY_OK(co_await life.client.metadata.names.rmdir(dir_, name));
+    CO_TRY(const auto past, co_await life.client.metadata.past.versions(dir_, name));
     if (past.empty()) co_return Ok{};
     u32 restored = 0;
     TaskGroup rivals;
@@ -117,7 +117,7 @@ Task<> Uploaders::lead(std::shared_ptr<ClientLife> life) {
     const client::Owner root;
     while (dir_.none() && !life->dead) {
         const std::string name = fmt::format("uploads-{:x}", random_.next());
-        const auto made = co_await life->client.metadata.mkdir(life->client.metadata.root(), name, 0755, root);
+        const auto made = co_await life->client.metadata.names.mkdir(life->client.metadata.root(), name, 0755, root);
         if (made) dir_ = made->inode;
         co_await pause(*life);
     }
@@ -137,7 +137,7 @@ Task<> Uploaders::makeNames(ClientLife& life, u32 first) {
     const client::Owner root;
     for (u32 n = first; n < shard::order::kMostSorted + 200 && !life.dead; n += kNameMakers) {
         const std::string name = std::to_string(n);
-        (void)co_await life.client.metadata.symlink(dir_, name, name, root);
+        (void)co_await life.client.metadata.names.symlink(dir_, name, name, root);
     }
     co_return Ok{};
 }
@@ -153,7 +153,7 @@ Task<> Uploaders::help(std::shared_ptr<ClientLife> life) {
         co_await pause(*life);
         if (n % 8 != 0 || life->dead) continue;
         const std::string name = std::to_string(random_.below(shard::order::kMostSorted));
-        (void)co_await life->client.metadata.unlink(dir_, name);
+        (void)co_await life->client.metadata.names.unlink(dir_, name);
         const auto listed = co_await client::listInOrder(life->client, query);
         if (!listed || life->dead) continue;
         if (!std::ranges::is_sorted(listed->entries, {}, &client::KeyEntry::key)) world_.fail("a listing is out of order");

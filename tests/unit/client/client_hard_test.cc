@@ -124,7 +124,7 @@ TEST(HardMount, ASpanWhoseWriterIsGoneWaitsForNoDisks) {
     std::vector<std::string> told;
     w.client.services.setWaiting([&](const std::string& missing) { told.push_back(missing); });
     breakSome(w, false);
-    auto id = w.run(w.client.metadata.reservations().take(ShardId{0}));
+    auto id = w.run(w.client.metadata.reservations.take(ShardId{0}));
     ASSERT_TRUE(id);
     {
         client::SpanWriter writer(w.client, *id, id->content(), w.client.cluster.defaultPolicy(), 0);
@@ -142,18 +142,18 @@ TEST(HardMount, ASpanWhoseWriterIsGoneWaitsForNoDisks) {
 TEST(HardMount, ThatAShardIsWaitedForIsToldOnceAndThatItIsOver) {
     World w(8, geometry::defaultPolicy(8), 3, hard());
     std::vector<std::pair<u32, bool>> told;
-    w.client.metadata.caller().setWaiting([&](GroupId group, bool waits) { told.push_back({group.value, waits}); });
-    w.client.metadata.caller().setLimits({.total_ns = 0});
+    w.client.metadata.caller.setWaiting([&](GroupId group, bool waits) { told.push_back({group.value, waits}); });
+    w.client.metadata.caller.setLimits({.total_ns = 0});
     w.transport.shards_away = true;
     // A new leader is there within two seconds: nothing to speak of.
     after(w, 2 * kSecond, [&] { w.transport.shards_away = false; });
-    EXPECT_TRUE(w.run(w.client.metadata.getAttr(kRoot)));
+    EXPECT_TRUE(w.run(w.client.metadata.inodes.getAttr(kRoot)));
     EXPECT_TRUE(told.empty());
     w.transport.shards_away = true;
     after(w, kMinute, [&] { w.transport.shards_away = false; });
     struct Many {
         static Task<> one(World& w, int& done) {
-            auto a = co_await w.client.metadata.getAttr(kRoot);
+            auto a = co_await w.client.metadata.inodes.getAttr(kRoot);
             done += a.has_value();
             co_return Ok{};
         }

@@ -1,5 +1,6 @@
 // The client library against real shards and a real coordinator in made-up time, with block services that fail.
 #include "client/data/edit.h"
+#include "client/tree/policy.h"
 #include "client/tree/remove.h"
 #include "client/tree/undelete.h"
 #include "tests/unit/support/client_world.h"
@@ -494,7 +495,7 @@ TEST(Files, PoliciesAreInheritedDownTheTree) {
     auto dir = w.run(w.fs.stat("/p"));
     Policy own;
     own.scheme = {{~0ull, 2, 1}};
-    auto set = w.run(w.client.metadata.setPolicy(dir->inode, own));
+    auto set = w.run(client::setPolicy(w.client.metadata, dir->inode, own));
     ASSERT_TRUE(set) << set.error().message();
     EXPECT_EQ(*set, 2u);
     ASSERT_TRUE(w.put("/p/q/f", World::bytes(1u << 20)));

@@ -14,7 +14,7 @@ constexpr u32 kLevels = 500;
 void nest(World& w, u32 levels) {
     InodeId at = kRoot;
     for (u32 i = 0; i < levels; i++) {
-        auto made = w.run(w.client.metadata.mkdir(at, "d", 0755, {}));
+        auto made = w.run(w.client.metadata.names.mkdir(at, "d", 0755, {}));
         ASSERT_TRUE(made) << made.error().message();
         at = made->inode;
     }
@@ -47,12 +47,12 @@ TEST(DeepTree, IsRemovedAndBroughtBackWhole) {
 
 TEST(Spread, DirectoriesStayInTheShardOfTheirParentUntilItHasClearlyMoreThanTheOthers) {
     World w;
-    const InodeId top = w.run(w.client.metadata.mkdir(kRoot, "top", 0755, {}))->inode;
-    ASSERT_TRUE(
-        w.run(w.client.metadata.mkdir(top, "first", 0755, {}))); // meanwhile the client hears that the cluster has the level
+    const InodeId top = w.run(w.client.metadata.names.mkdir(kRoot, "top", 0755, {}))->inode;
+    ASSERT_TRUE(w.run(
+        w.client.metadata.names.mkdir(top, "first", 0755, {}))); // meanwhile the client hears that the cluster has the level
     const u64 before = w.transport.asked["MakeDir"];
     for (u32 i = 0; i < 20; i++)
-        EXPECT_EQ(w.run(w.client.metadata.mkdir(top, std::to_string(i), 0755, {}))->inode.shard(), top.shard());
+        EXPECT_EQ(w.run(w.client.metadata.names.mkdir(top, std::to_string(i), 0755, {}))->inode.shard(), top.shard());
     EXPECT_EQ(w.transport.asked["MakeDir"], before) << "the coordinator has no part in it";
     const std::vector<u64> inodes{1'000'000, 1'200'000, 1'800'000, 800'000};
     EXPECT_FALSE(client::isCrowded(inodes, ShardId{1}));

@@ -41,9 +41,9 @@ u64 answeredWhileFolding(u64 windows) {
     const u64 before = w.transport.shard_bytes;
     w.pass(kMinute);
     const u64 answered = w.transport.shard_bytes - before;
-    EXPECT_LE(w.run(w.client.metadata.patched(file.content))->size(), 16u);
+    EXPECT_LE(w.run(w.client.metadata.contents.patched(file.content))->size(), 16u);
     EXPECT_LE(w.transport.asked["FoldContent"], windows / 16);
-    client::FileReader reader(w.client, w.run(w.client.metadata.open(file.inode)).value());
+    client::FileReader reader(w.client, w.run(w.client.metadata.contents.open(file.inode)).value());
     for (u64 window = 0; window < windows; window += 7)
         EXPECT_EQ(w.run(reader.pieces(window * shard::kPatchWindow, 5))->front().view(), "patch");
     return answered;
@@ -258,13 +258,13 @@ TEST(Costs, ARegistryOfAnEarlierReleaseIsAskedForEverything) {
     w.publishMap();
     EXPECT_EQ(w.client.cluster.map(), *w.transport.map.map);
     EXPECT_FALSE(w.client.cluster.service({1})->up);
-    EXPECT_EQ(*w.run(client::inodesByShard(w.client.cluster, w.client.metadata.caller())), (std::vector<u64>{1, 0, 0, 0, 0}));
+    EXPECT_EQ(*w.run(client::inodesByShard(w.client.cluster, w.client.metadata.caller)), (std::vector<u64>{1, 0, 0, 0, 0}));
 }
 
 TEST(Costs, CountingInodesAsksNoShard) {
     for (const u16 shards : {u16{3}, u16{30}}) {
         World w(8, geometry::defaultPolicy(8), shards);
-        EXPECT_EQ(w.run(client::inodesByShard(w.client.cluster, w.client.metadata.caller()))->size(), shards);
+        EXPECT_EQ(w.run(client::inodesByShard(w.client.cluster, w.client.metadata.caller))->size(), shards);
         EXPECT_TRUE(w.transport.asked.empty());
     }
 }

@@ -225,9 +225,9 @@ TEST_F(Edits, APatchInAHoleIsData) {
 TEST_F(Edits, ABadBlockIsMarkedInAllRowsAndCountedOnce) {
     begin(8 * kMiB);
     write(kMiB, kMiB);
-    const BlockRef block = w.run(w.client.metadata.open(now.inode))->spans.at(0).blocks.at(0);
-    ASSERT_TRUE(w.run(w.client.metadata.reportBad(block.service, block.id)));
-    const auto spans = w.run(w.client.metadata.open(now.inode))->spans;
+    const BlockRef block = w.run(w.client.metadata.contents.open(now.inode))->spans.at(0).blocks.at(0);
+    ASSERT_TRUE(w.run(w.client.metadata.contents.reportBad(block.service, block.id)));
+    const auto spans = w.run(w.client.metadata.contents.open(now.inode))->spans;
     EXPECT_TRUE(spans.at(0).blocks[0].bad && spans.at(2).blocks[0].bad);
     EXPECT_EQ(w.cluster.ask(groupOf(kRoot.shard()), ClientId{5}, shard::Endangered{})->contents.at(0).spans, 1u);
 }
@@ -254,7 +254,7 @@ TEST_F(Edits, RandomEditsAndFoldsGiveThePlainFileAndLeaveNothingBehind) {
     }
     resize(kMiB);
     for (u64 at = 0; at < kMiB; at += 256 * kKiB) write(at, 200 * kKiB);
-    ASSERT_TRUE(w.run(w.client.metadata.unlink(kRoot, "f")));
+    ASSERT_TRUE(w.run(w.client.metadata.names.unlink(kRoot, "f")));
     plain.clear();
     w.cluster.advance(8 * kDay);
     w.cluster.settle();
@@ -303,7 +303,7 @@ protected:
     }
     void removeAFile(bool open = false) {
         ASSERT_TRUE(w.put("/gone", World::bytes(kMiB)));
-        ASSERT_TRUE(w.run(w.client.metadata.unlink(kRoot, "gone", {}, open)));
+        ASSERT_TRUE(w.run(w.client.metadata.names.unlink(kRoot, "gone", {}, open)));
     }
 };
 
@@ -365,7 +365,7 @@ TEST_F(Reclaiming, FullDisksFreeRemovedFilesAfterAMinuteButNotOpenOrSmallOnes) {
     removeAFile();
     removeAFile(true);
     ASSERT_TRUE(w.put("/small", "it has no blocks"));
-    ASSERT_TRUE(w.run(w.client.metadata.unlink(kRoot, "small")));
+    ASSERT_TRUE(w.run(w.client.metadata.names.unlink(kRoot, "small")));
     wait(20 * kSecond, 0);
     EXPECT_EQ(count<shard::Garbage>(), 0u);
     wait(kMinute, 0);
@@ -407,7 +407,7 @@ TEST_F(Reclaiming, AShardFreesMoreThanItsShareOnlyWhileWritersTakeAllOfIt) {
 TEST_F(Reclaiming, WritersAreToldThatSpaceComesSoonOnlyIfItDoes) {
     const auto next = [&] { return w.run(client::askWaitingSpace(w.client)).past_in_ns.value(); };
     ASSERT_TRUE(w.put("/small", "it has no blocks"));
-    ASSERT_TRUE(w.run(w.client.metadata.unlink(kRoot, "small")));
+    ASSERT_TRUE(w.run(w.client.metadata.names.unlink(kRoot, "small")));
     wait(kSecond, 0);
     EXPECT_GT(next(), kMinute);
     removeAFile();
@@ -419,7 +419,7 @@ TEST_F(Reclaiming, WritersAreToldThatSpaceComesSoonOnlyIfItDoes) {
 TEST_F(Reclaiming, SmallFilesAndEditsGoToBlocksIfTheMetadataDiskIsFillingUp) {
     w.shardDisks->setMetadataTight(true);
     begin(10 * kKiB);
-    policy = w.run(w.client.metadata.policyOf(kRoot)).value();
+    policy = w.run(w.client.metadata.policies.of(kRoot)).value();
     write(5, 5);
     EXPECT_EQ(count<shard::SmallContents>() + count<shard::PatchedPages>(), 0u);
 }

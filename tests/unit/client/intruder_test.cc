@@ -38,7 +38,7 @@ protected:
             ASSERT_TRUE(w.put(dir + "/" + text, text));
             ASSERT_TRUE(w.put(dir + "/f", text));
             const InodeId file = w.put(dir + "/f", text).value().inode; // the first one is a past version now
-            ASSERT_TRUE(w.run(w.client.metadata.setXattr(file, "user.note", text, {})));
+            ASSERT_TRUE(w.run(w.client.metadata.inodes.setXattr(file, "user.note", text, {})));
             ASSERT_TRUE(w.put(dir + "/long", World::bytes(200'000)));
             ASSERT_TRUE(w.run(w.fs.truncate(dir + "/long", 150'000)));
             ASSERT_TRUE(w.run(w.fs.symlink(text, dir + "/link", {})));

@@ -11,12 +11,12 @@ class Parity : public SnapshotWorld, public ::testing::Test {
 public:
     // As below level 12.
     void putUnchecked() {
-        run(client.metadata.reservations().take(volume.id.shard())).value().from->level = 0;
+        run(client.metadata.reservations.take(volume.id.shard())).value().from->level = 0;
         ASSERT_TRUE(put("/v/f", data));
         ASSERT_FALSE(span().checked);
     }
     shard::Open::Reply opened(const std::string& path = "/v/f") {
-        return run(client.metadata.open(run(fs.open(path)).value()->attributes().inode)).value();
+        return run(client.metadata.contents.open(run(fs.open(path)).value()->attributes().inode)).value();
     }
     SpanRecord span(const std::string& path = "/v/f") { return opened(path).spans.at(0); }
     FakeTransport::Disk& diskOf(u32 index) { return transport.disks.at(span().blocks[index].service.value); }
@@ -47,7 +47,7 @@ private:
 };
 
 TEST_F(Parity, ACommitWithBlocksThatDoNotFitIsRefused) {
-    client::NewId id = run(client.metadata.reservations().take(volume.id.shard())).value();
+    client::NewId id = run(client.metadata.reservations.take(volume.id.shard())).value();
     client::SpanWriter writer(client, id, id.content(), geometry::defaultPolicy(8), 0, kFileBytes);
     ASSERT_EQ(writer.fill({reinterpret_cast<const u8*>(data.data()), data.size()}), data.size());
     const shard::SpanWithProofs right = run(writer.finish()).value();

@@ -1,5 +1,6 @@
 // A content that another one replaces is kept for the retention of the file's directory.
 #include "client/data/writer.h"
+#include "client/tree/policy.h"
 #include "tests/unit/support/keyed_client.h"
 
 namespace skua::test {
@@ -13,7 +14,7 @@ public:
         const InodeId dir = run(fs.mkdir(path, 0755, {})).value().inode;
         Policy own;
         own.retention = days * kDay + 1;
-        EXPECT_TRUE(run(client.metadata.setPolicy(dir, own)));
+        EXPECT_TRUE(run(client::setPolicy(client.metadata, dir, own)));
         return dir;
     }
     InodeId directoryOutside(ShardId shard, u64 days) {
@@ -21,12 +22,12 @@ public:
             if (const InodeId dir = directory("/other-" + std::to_string(++others_), days); dir.shard() != shard) return dir;
     }
     void overwrite(client::Client& by, InodeId file, InodeId dir) {
-        const client::NewId id = run(by.metadata.reservations().take(file.shard())).value();
+        const client::NewId id = run(by.metadata.reservations.take(file.shard())).value();
         shard::SetContent set;
         set.inode = file;
         set.reservation = id.reservation();
         set.content = {id.content(), 3, Bytes{"new"}, 0, {}};
-        EXPECT_TRUE(run(by.metadata.setContent(set, dir)));
+        EXPECT_TRUE(run(by.metadata.contents.setContent(set, dir)));
     }
     shard::PastContent newestPast(InodeId file) {
         return cluster.ask(groupOf(file.shard()), client.options.client, shard::PastContents{file}).value().contents.at(0);
@@ -41,7 +42,7 @@ TEST_F(Retention, OfTheDirectoryHoldsForOverwrittenAndRestoredContents) {
     const InodeId dir = directory("/d", 30), file = put("/d/f", "old").value().inode;
     overwrite(client, file, dir);
     EXPECT_EQ(daysKept(file), 30u);
-    ASSERT_TRUE(run(client.metadata.restoreContent(file, newestPast(file).until, dir)));
+    ASSERT_TRUE(run(client.metadata.past.restoreContent(file, newestPast(file).until, dir)));
     EXPECT_EQ(daysKept(file), 30u);
     overwrite(client, file, directoryOutside(file.shard(), 2));
     EXPECT_EQ(daysKept(file), 2u) << "a file that has moved to another shard's directory";

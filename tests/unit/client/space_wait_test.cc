@@ -73,7 +73,7 @@ TEST(SpaceWait, AWriterThatWaitedStoresAllParityAndBlamesNoDisk) {
     test::World w(6);
     const std::string data = test::World::bytes(4u << 20);
     ASSERT_TRUE(w.put("/gone", data));
-    ASSERT_TRUE(w.run(w.client.metadata.unlink(kRoot, "gone")));
+    ASSERT_TRUE(w.run(w.client.metadata.names.unlink(kRoot, "gone")));
     auto hints = w.transport.map.disks;
     for (registry::DiskHint& hint : hints) hint.free = 1, hint.used = kMuch, w.fault(hint.id.value).full = true;
     w.shardDisks->hear(hints);

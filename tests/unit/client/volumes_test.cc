@@ -3,6 +3,7 @@
 #include "client/admin/check/fsck.h"
 #include "client/data/edit.h"
 #include "client/data/folds.h"
+#include "client/tree/policy.h"
 #include "shard/check/invariants.h"
 #include "tests/unit/support/keyed_client.h"
 
@@ -82,9 +83,9 @@ TEST_F(Volumes, NothingIsRenamedOrLinkedBetweenThem) {
 TEST_F(Volumes, ARemovedDirectoryComesBackOnlyInItsOwnVolume) {
     const InodeId dir = mkdir("/office/dir");
     ASSERT_TRUE(w.run(w.fs.rmdir("/office/dir")));
-    const Wall until = w.run(w.client.metadata.listPast(office)).value().at(0).until;
-    EXPECT_EQ(w.run(w.client.metadata.undelete(office, "dir", until, dir, lab, "dir")).code(), Code::CrossDevice);
-    EXPECT_TRUE(w.run(w.client.metadata.undelete(office, "dir", until, dir, office, "dir")));
+    const Wall until = w.run(w.client.metadata.past.list(office)).value().at(0).until;
+    EXPECT_EQ(w.run(w.client.metadata.past.undelete(office, "dir", until, dir, lab, "dir")).code(), Code::CrossDevice);
+    EXPECT_TRUE(w.run(w.client.metadata.past.undelete(office, "dir", until, dir, office, "dir")));
 }
 
 TEST_F(Volumes, TheyDoNotNestAndOnlyTheirOwnCommandRemovesThem) {
@@ -136,16 +137,16 @@ TEST_F(Volumes, AReadOnlyKeyReadsAndTakesSharedLocks) {
 
 TEST_F(Volumes, PurgingAndPoliciesNeedTheirRights) {
     ASSERT_TRUE(w.put("/lab/f", "x"));
-    const Wall until = w.run(w.client.metadata.unlinkEntry(lab, "f")).value().until;
+    const Wall until = w.run(w.client.metadata.names.unlink(lab, "f")).value().until;
     Policy kept;
     kept.retention = 1;
     KeyedClient plain(w, keyOfVolume(lab));
-    EXPECT_EQ(w.run(plain.client.metadata.purgeEntry(lab, "f", until)).code(), Code::Denied);
-    EXPECT_EQ(w.run(plain.client.metadata.setPolicy(lab, kept)).code(), Code::Denied);
+    EXPECT_EQ(w.run(plain.client.metadata.past.purgeEntry(lab, "f", until)).code(), Code::Denied);
+    EXPECT_EQ(w.run(client::setPolicy(plain.client.metadata, lab, kept)).code(), Code::Denied);
     KeyedClient strong(w, keyWith(bitOf(net::Right::kWrite) | bitOf(net::Right::kPurge) | bitOf(net::Right::kPolicy)),
                        ClientId{78});
-    EXPECT_TRUE(w.run(strong.client.metadata.purgeEntry(lab, "f", until)));
-    EXPECT_TRUE(w.run(strong.client.metadata.setPolicy(lab, kept)));
+    EXPECT_TRUE(w.run(strong.client.metadata.past.purgeEntry(lab, "f", until)));
+    EXPECT_TRUE(w.run(client::setPolicy(strong.client.metadata, lab, kept)));
     EXPECT_EQ(w.run(client::makeVolume(strong.client, "/inner", {})).code(), Code::Denied);
 }
 
@@ -153,11 +154,11 @@ TEST_F(Volumes, AConfinedKeyCannotLiftItsQuota) {
     const InodeId small = newVolume(w, "/small", {1000, 0});
     KeyedClient key(w, {"small-1", small, bitOf(net::Right::kWrite) | bitOf(net::Right::kPolicy), std::nullopt});
     const InodeId dir = w.run(key.fs.mkdir("/d", 0755, {})).value().inode;
-    Policy own = w.run(key.client.metadata.getPolicy(small)).value().own;
+    Policy own = w.run(key.client.metadata.policies.stored(small)).value().own;
     own.retention = 1;
-    EXPECT_TRUE(w.run(key.client.metadata.setPolicy(small, own)));
+    EXPECT_TRUE(w.run(client::setPolicy(key.client.metadata, small, own)));
     own.quota_bytes = 2000;
-    EXPECT_EQ(w.run(key.client.metadata.setPolicy(small, own)).code(), Code::Denied);
+    EXPECT_EQ(w.run(client::setPolicy(key.client.metadata, small, own)).code(), Code::Denied);
     EXPECT_EQ(key.send(groupOf(dir.shard()), shard::SetPolicy{dir, std::nullopt, {}}).code(), Code::Denied);
     EXPECT_EQ(key.send(groupOf(dir.shard()), shard::JoinQuota{{}, {}}).code(), Code::Denied);
     EXPECT_EQ(key.put("/d/f", std::string(1001, 'x')).code(), Code::OverQuota);
@@ -190,7 +191,7 @@ TEST_F(Volumes, ASquashedKeyThatFoldsOrTakesOverAProgramEndsItsPrivileges) {
     edit.pieces.push_back({5, Buffer::copyOf(std::string("patch"))});
     ASSERT_TRUE(w.run(client::editFile(w.client, edit)));
     ASSERT_TRUE(w.run(w.fs.chmod(edit.inode, 04755)));
-    ASSERT_TRUE(w.run(client::foldWindow(key.client, edit.inode, w.client.metadata.lastPolicyOf(lab), 0)));
+    ASSERT_TRUE(w.run(client::foldWindow(key.client, edit.inode, w.client.metadata.policies.lastOf(lab), 0)));
     EXPECT_EQ(stat("/lab/f").mode & 07777, 0755u);
     ASSERT_TRUE(w.run(w.fs.chmod(edit.inode, 06755)));
     ASSERT_TRUE(key.send(groupOf(edit.inode.shard()), shard::SetAttr{edit.inode, {}, 0, 0, {}, {}}));
@@ -217,10 +218,10 @@ TEST_F(Volumes, AConfinedKeyDoesNotLearnTheQuotaAboveItsVolume) {
     Policy limited;
     limited.quota_bytes = 12345;
     limited.quota_root = groups;
-    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(groups, limited)));
+    ASSERT_TRUE(w.run(client::setPolicy(w.client.metadata, groups, limited)));
     const InodeId inner = newVolume(w, "/groups/inner");
     KeyedClient key(w, keyOfVolume(inner));
-    EXPECT_EQ(w.run(key.client.metadata.getPolicy(inner)).value().resolved.quota_bytes, 0u);
+    EXPECT_EQ(w.run(key.client.metadata.policies.stored(inner)).value().resolved.quota_bytes, 0u);
     EXPECT_FALSE(key.put("/f", std::string(20'000, 'x')));
 }
 
@@ -296,7 +297,7 @@ protected:
         }
         w.cluster.advance(kHour);
     }
-    std::size_t pastIn(InodeId volume) { return w.run(w.client.metadata.listPast(volume)).value().size(); }
+    std::size_t pastIn(InodeId volume) { return w.run(w.client.metadata.past.list(volume)).value().size(); }
 };
 
 TEST_F(FullVolumes, TheVolumeWithTheMostPastVersionsLosesThemFirst) {

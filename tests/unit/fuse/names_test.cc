@@ -20,7 +20,7 @@ public:
         for (int i = 0;; i++) { // the coordinator chooses the shard
             const std::string name = path + std::string(static_cast<std::size_t>(i), '_');
             const cdc::MakeDir make{parent, name.substr(slash + 1), 0755, 0, 0};
-            const Attributes made = run(client.metadata.caller().mutate(kCoordinatorGroup, make))->made;
+            const Attributes made = run(client.metadata.caller.mutate(kCoordinatorGroup, make))->made;
             if (made.inode.shard() != shard) continue;
             if (i > 0) EXPECT_TRUE(run(client::removeTree(fs, path)));
             if (i > 0) EXPECT_TRUE(run(fs.rename(name, path)));
@@ -29,7 +29,7 @@ public:
     }
     // What the kernel does with a name that it does not know.
     fuse::NodePtr look(InodeId dir, const std::string& name) {
-        const client::Entry there = *run(client.metadata.lookup(dir, name));
+        const client::Entry there = *run(client.metadata.inodes.lookup(dir, name));
         return mount.nodes.looked(there.inode, there.attributes, dir, name);
     }
     Result<shard::Open::Reply> opened(const fuse::NodePtr& node, pid_t who) {

@@ -307,7 +307,7 @@ TEST_F(S3Store, PartsInAnyOrderBecomeAFileWithoutAWrittenBlock) {
     shard::Spans::Reply spans;
     ASSERT_TRUE(wire::decode(w.cluster.askBytes(group, {}, net::encodeRequest(all), true, false).body, spans));
     EXPECT_EQ(spans.spans.size(), 4u);
-    EXPECT_EQ(w.run(w.client.metadata.spans(begun.name.content, kFirstGeneration, 0, 64)).code(), Code::Stale);
+    EXPECT_EQ(w.run(w.client.metadata.contents.spans(begun.name.content, kFirstGeneration, 0, 64)).code(), Code::Stale);
 
     client::UploadInfo chosen = now(begun.name);
     chosen.parts.erase(chosen.parts.begin() + 2);

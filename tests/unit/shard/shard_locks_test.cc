@@ -120,7 +120,7 @@ FileLock whole(LockType type, u64 owner = 1) {
 TEST(FileLocksOfAClient, LastAsLongAsTheShardAnswers) {
     World w;
     const InodeId file = w.put("/f", "text")->inode;
-    client::FileLocks& locks = w.client.metadata.locks();
+    client::FileLocks& locks = w.client.metadata.locks;
     net::GroupCaller other(w.clock, w.transport, w.client.cluster, ClientId{88}, Random(3), w.client.options.limits);
     client::FileLocks others(w.clock, other);
     others.stop(); // It renews nothing, and so leaves no task behind.
@@ -145,7 +145,7 @@ TEST(FileLocksOfAClient, LastAsLongAsTheShardAnswers) {
     EXPECT_EQ(locks.lost(file).size(), 1u);
     shard::SetContent set;
     set.inode = file;
-    EXPECT_EQ(w.run(w.client.metadata.setContent(set, {})).code(), Code::LockLost);
+    EXPECT_EQ(w.run(w.client.metadata.contents.setContent(set, {})).code(), Code::LockLost);
     EXPECT_EQ(w.run(locks.set(file, whole(LockType::kShared))).code(), Code::LockLost) << "until it is released";
     EXPECT_EQ(w.run(locks.set(file, whole(LockType::kShared, 2))).code(), Code::Conflict) << "of another program";
     EXPECT_TRUE(w.run(locks.set(file, whole(LockType::kNone))));
@@ -157,7 +157,7 @@ TEST(FileLocksOfAClient, LastAsLongAsTheShardAnswers) {
 TEST(FileLocksOfAClient, CostNothingWhereThereAreNone) {
     World w;
     const InodeId file = w.put("/f", "text")->inode;
-    client::FileLocks& locks = w.client.metadata.locks();
+    client::FileLocks& locks = w.client.metadata.locks;
     EXPECT_TRUE(w.run(locks.set(file, whole(LockType::kNone))));
     EXPECT_TRUE(w.run(locks.sure(file)));
     w.pass(kMinute);

@@ -1,6 +1,7 @@
 // Mirrors between two volumes of one World, with interruptions anywhere.
 #include "client/tree/snapshots/mirror.h"
 
+#include "client/tree/policy.h"
 #include "client/tree/snapshots/changes.h"
 #include "core/data/name_order.h"
 #include "core/store/kv_memory.h"
@@ -250,7 +251,7 @@ TEST_F(Mirrors, AFileOverTheTargetsQuotaStopsItOnlyUntilThatFileIsRemoved) {
     Policy quota;
     quota.quota_bytes = 1u << 20;
     quota.quota_root = copy.id;
-    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(copy.id, quota)));
+    ASSERT_TRUE(w.run(client::setPolicy(w.client.metadata, copy.id, quota)));
     expectEqualAfterARound({.overwrite = true});
     ASSERT_TRUE(w.put("/v/huge", World::bytes(4u << 20)));
     ASSERT_EQ(round().code(), Code::OverQuota);
@@ -401,10 +402,10 @@ TEST_F(LargeFiles, TheCopyGetsTheFullSpansOfItsPolicy) {
     constexpr u32 kSpan = 12u << 20;
     Policy policy;
     policy.span = kSpan;
-    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(copy.id, policy)));
+    ASSERT_TRUE(w.run(client::setPolicy(w.client.metadata, copy.id, policy)));
     ASSERT_TRUE(w.put("/v/f", std::string(3 * kSpan + kStep, 'x')));
     ASSERT_TRUE(round({.overwrite = true}));
-    const auto spans = w.run(w.client.metadata.open(w.run(w.fs.stat("/copy/f")).value().inode)).value().spans;
+    const auto spans = w.run(w.client.metadata.contents.open(w.run(w.fs.stat("/copy/f")).value().inode)).value().spans;
     ASSERT_EQ(spans.size(), 4u);
     EXPECT_EQ(spans.back().offset, 3 * kSpan);
 }

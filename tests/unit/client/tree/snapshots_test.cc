@@ -1,5 +1,6 @@
 // Snapshots: the client library over real shards and a real coordinator.
 #include "cdc/snapshots/jobs.h"
+#include "client/tree/policy.h"
 #include "client/tree/remove.h"
 #include "client/tree/snapshots/changes.h"
 #include "client/tree/snapshots/restore.h"
@@ -161,7 +162,7 @@ TEST_F(Snapshots, AListingTakesBoundedStepsOverNamesThatCameLater) {
     ASSERT_TRUE(w.take("a"));
     w.cluster.allowLeaders(false);
     const InodeId file = w.run(w.fs.stat("/v/a")).value().inode;
-    for (int n = 0; n < 20'000; n++) ASSERT_TRUE(w.run(w.client.metadata.link(file, w.volume.id, std::to_string(n))));
+    for (int n = 0; n < 20'000; n++) ASSERT_TRUE(w.run(w.client.metadata.names.link(file, w.volume.id, std::to_string(n))));
     w.transport.asked.clear();
     EXPECT_EQ(w.run(w.fs.list("/v/.snapshots/a")).value().size(), 3u);
     EXPECT_GE(w.transport.asked["ReadSnapshot"], 5u);
@@ -173,7 +174,7 @@ TEST_F(Snapshots, ARestoreWorksBelowQuotas) {
     Policy quota;
     quota.quota_bytes = 1u << 30;
     quota.quota_root = dir;
-    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(dir, quota)));
+    ASSERT_TRUE(w.run(client::setPolicy(w.client.metadata, dir, quota)));
     ASSERT_TRUE(w.put("/v/alice/f", large));
     const Tree then = w.tree("/v");
     const client::SnapshotInfo wanted = w.take("a").value();

@@ -59,7 +59,7 @@ public:
         shard::CountUncommitted count;
         for (const auto& [id, block] : transport.disks.at(disk).blocks)
             if (block.whole) count.blocks.push_back(id);
-        return run(client.metadata.caller().query(groupOf(kRoot.shard()), count))->blocks;
+        return run(client.metadata.caller.query(groupOf(kRoot.shard()), count))->blocks;
     }
 
     vfs::Front front;

@@ -18,7 +18,9 @@ public:
         const Attributes there = *put("/" + name, bytes);
         return mount.nodes.looked(there.inode, there, kRoot, name);
     }
-    std::vector<shard::DirEntry> listed() { return run(client.metadata.readDir(kRoot, 2, 100, true))->entries; }
+    std::vector<shard::DirEntry> listed() {
+        return run(client.metadata.inodes.readDir(kRoot, 2, 100, client::Detail::kAttributes))->entries;
+    }
 
     vfs::Front front;
     vfs::Vfs mount{client, front, {}};
@@ -34,7 +36,7 @@ TEST(AccessTimes, ManyReadsAreOneRequest) {
     EXPECT_EQ(w.transport.asked["SetAttr"], before) << "no read waits for a commit";
     w.pass(10 * kSecond);
     EXPECT_EQ(w.transport.asked["SetAttr"], before + 1);
-    EXPECT_EQ(w.run(w.client.metadata.getAttr(node->id))->atime, read);
+    EXPECT_EQ(w.run(w.client.metadata.inodes.getAttr(node->id))->atime, read);
     // It was read since it was changed: that is enough for two days.
     for (int hour = 0; hour < 47; hour++) {
         w.pass(kHour);
@@ -80,7 +82,7 @@ TEST(Whiteout, ACrashLosesNoNameAndWhatItLeavesIsHiddenAndGoes) {
     EXPECT_EQ(w.listed().size(), 3u);
     // The same again finds them, and ends well.
     vfs::Whiteout again = prepare(from);
-    EXPECT_TRUE(w.run(w.client.metadata.rename(kRoot, from, kRoot, "new", {})));
+    EXPECT_TRUE(w.run(w.client.metadata.names.rename(kRoot, from, kRoot, "new", {})));
     EXPECT_EQ(*w.get("/old"), "text") << "both names, as with any rename between directories";
     EXPECT_EQ(*w.get("/new"), "text");
     EXPECT_TRUE(w.run(again.finish(Ok{})));

@@ -93,7 +93,7 @@ public:
     vfs::Front front;
     vfs::Call call{{}};
     vfs::Vfs mount{mounted, front, durableAtFsync()};
-    const vfs::NodePtr dir = mount.nodes.of(run(client.metadata.mkdir(kRoot, "d", 0755, {}))->inode.value);
+    const vfs::NodePtr dir = mount.nodes.of(run(client.metadata.names.mkdir(kRoot, "d", 0755, {}))->inode.value);
     const GroupId group = groupOf(dir->id.shard());
     std::vector<InodeId> ids;
 };
@@ -129,7 +129,7 @@ TEST_F(RoundTrips, AclsAreNotKeptForLongerThanTheShardReportsTheirChanges) {
     vfs::Vfs patient{mounted, front, options}; // It hears no notices.
     const vfs::NodePtr node = patient.nodes.of(ids[0].value);
     EXPECT_EQ(run(getXattr(patient, node, client::kDefaultAcl)).code(), Code::NoAttribute);
-    ASSERT_TRUE(metadata.watches().alive(ids[0].shard()));
+    ASSERT_TRUE(metadata.watches.alive(ids[0].shard()));
     EXPECT_TRUE(cluster.ask(group, kOther, shard::SetXattr{ids[0], {client::kDefaultAcl, {client::Acl::ofMode(0).bytes()}}, {}}));
     pass(31 * kSecond);
     EXPECT_TRUE(run(getXattr(patient, node, client::kDefaultAcl)));
@@ -167,10 +167,10 @@ TEST_F(RoundTrips, ABurstInAnExistingDirectoryIsCommittedInBatches) {
     remove(0, 50);
     EXPECT_EQ(asked({"Unlink"}), client::LeaseWishes::kBurst - 1);
     EXPECT_EQ(asked({"TakeLease", "LeasedNames"}), 2u);
-    EXPECT_EQ(run(metadata.lookup(dir->id, "50"))->attributes.nlink, 1u);
-    EXPECT_TRUE(run(metadata.openNamed(dir->id, "51", ids[51])));
+    EXPECT_EQ(run(metadata.inodes.lookup(dir->id, "50"))->attributes.nlink, 1u);
+    EXPECT_TRUE(run(metadata.contents.openNamed(dir->id, "51", ids[51])));
     EXPECT_EQ(asked({"CommitBatch"}), 0u) << "files that no decision concerns are read without a commit";
-    EXPECT_EQ(run(metadata.getAttr(ids[49]))->nlink, 0u);
+    EXPECT_EQ(run(metadata.inodes.getAttr(ids[49]))->nlink, 0u);
     EXPECT_EQ(asked({"CommitBatch"}), 1u);
 }
 
@@ -181,10 +181,10 @@ TEST_F(RoundTrips, AnotherNameOfARemovedFileShowsItsNewLinkCount) {
     ASSERT_EQ(cluster.askBytes(group, {}, step, true, false).error.code, Code::Ok);
     for (const u64 n : {10, 11}) EXPECT_TRUE(cluster.ask(group, kOther, shard::LinkHere{ids[n], beside, std::to_string(n)}));
     remove(0, 11);
-    ASSERT_FALSE(metadata.leases().settled(dir->id.shard()));
-    EXPECT_EQ(run(metadata.lookup(beside, "10"))->attributes.nlink, 1u);
+    ASSERT_FALSE(metadata.leases.settled(dir->id.shard()));
+    EXPECT_EQ(run(metadata.inodes.lookup(beside, "10"))->attributes.nlink, 1u);
     remove(11, 12);
-    const auto listed = run(metadata.readDir(beside, 0, 10));
+    const auto listed = run(metadata.inodes.readDir(beside, 0, 10));
     for (const shard::DirEntry& entry : listed->entries) EXPECT_EQ(entry.attributes->nlink, 1u);
 }
 
@@ -192,11 +192,11 @@ TEST_F(RoundTrips, NoLeaseIsTakenWhileAnUnansweredChangeMayStillArrive) {
     mountWith(20);
     transport.unanswered = "Symlink";
     transport.arrives = false;
-    EXPECT_EQ(run(metadata.symlink(dir->id, "late", "x", {})).code(), Code::OutcomeUnknown);
+    EXPECT_EQ(run(metadata.names.symlink(dir->id, "late", "x", {})).code(), Code::OutcomeUnknown);
     transport.unanswered.clear();
     remove(0, 20);
     transport.arriveLate();
-    EXPECT_TRUE(run(metadata.lookup(dir->id, "late")));
+    EXPECT_TRUE(run(metadata.inodes.lookup(dir->id, "late")));
 }
 
 TEST_F(RoundTrips, ChangesGoOnIfTheLeaseIsRefused) {
@@ -204,7 +204,7 @@ TEST_F(RoundTrips, ChangesGoOnIfTheLeaseIsRefused) {
     transport.unknown.emplace(group, shard::TakeLease::kTag);
     remove(0, 30);
     EXPECT_EQ(asked({"Unlink"}), 30u);
-    EXPECT_FALSE(metadata.leases().any());
+    EXPECT_FALSE(metadata.leases.any());
 }
 
 } // namespace

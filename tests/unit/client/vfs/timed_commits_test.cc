@@ -1,4 +1,5 @@
 // The policy `commit`: when files that stay open are committed.
+#include "client/tree/policy.h"
 #include "client/vfs/file.h"
 #include "client/vfs/vfs.h"
 #include "tests/unit/support/client_world.h"
@@ -16,7 +17,7 @@ public:
         const InodeId dir = run(fs.mkdir("/d", 0755, {})).value().inode;
         Policy own;
         own.commit = commit;
-        ASSERT_TRUE(run(client.metadata.setPolicy(dir, own)));
+        ASSERT_TRUE(run(client::setPolicy(client.metadata, dir, own)));
         ASSERT_TRUE(run(file.create(call, mount.nodes.of(dir.value), "log", O_WRONLY | O_CREAT | flags, 0644)));
     }
     void write(const std::string& text, bool continues = false) {
@@ -69,9 +70,9 @@ TEST_F(TimedCommits, AClientThatDoesNotKnowThePolicyDoesNotClearIt) {
     create(5 * kSecond, 0);
     const InodeId dir = file.node()->dir;
     ASSERT_TRUE(cluster.ask(groupOf(dir.shard()), client.options.client, shard::SetPolicy{dir, Policy(), Policy()}));
-    EXPECT_EQ(run(client.metadata.getPolicy(dir))->own.commit, 5 * kSecond);
-    ASSERT_TRUE(run(client.metadata.setPolicy(dir, Policy())));
-    EXPECT_EQ(run(client.metadata.getPolicy(dir))->resolved.commit, 0u);
+    EXPECT_EQ(run(client.metadata.policies.stored(dir))->own.commit, 5 * kSecond);
+    ASSERT_TRUE(run(client::setPolicy(client.metadata, dir, Policy())));
+    EXPECT_EQ(run(client.metadata.policies.stored(dir))->resolved.commit, 0u);
 }
 
 TEST_F(TimedCommits, ATimeCommitsAllChanges) {

@@ -1,13 +1,6 @@
-#include "client/tree/directory_pages.h"
+#include "client/tree/snapshots/paired_pages.h"
 
 namespace skua::client {
-
-Task<Result<std::vector<shard::DirEntry>>> DirectoryPages::next() {
-    CO_TRY(auto page, co_await metadata_.readDirFully(dir_, cookie_, atOnce_));
-    for (const shard::DirEntry& entry : page.entries) cookie_ = std::max(cookie_, entry.cookie);
-    ended_ = page.end || page.entries.empty();
-    co_return std::move(page.entries);
-}
 
 Task<Result<u64>> PairedPages::Side::readAhead() {
     if (ahead.empty() && !pages.ended()) {
