@@ -5,6 +5,7 @@
 #include "core/net/security/keys.h"
 #include "raft/state_machine.h"
 #include "shard/repair/disks.h"
+#include "shard/scans.h"
 #include "shard/schema.h"
 
 namespace skua::shard {
@@ -36,19 +37,19 @@ struct Reading {
 struct Context {
     store::Transaction& rows;
     raft::Time now;
-    ClientId client;
-    RequestId request;
+    ClientId client{};
+    RequestId request{};
     bool server = false, own = false;
     const ShardConfig& config;
     const net::Keys& keys;
-    std::vector<raft::LateAnswer>& late; // answers to earlier requests that this entry brings
-    std::optional<OutboxKey> waits_for;  // the answer is for when this message has been taken
-    std::vector<ShardId> sent;           // shards that got a new outbox row
-    bool filed = false;                  // something is to be done later: perhaps earlier than all before
-    Wall decided{};                      // in a batch: when the client decided this operation
-    bool hurried = false;                // kShortSafeAge applies
-    const net::Limits* limits = nullptr; // of the sender's key
-    u32 bulk = 0;                        // rows that expiring uploads, growing indexes and deleted snapshots have cost this entry
+    std::vector<raft::LateAnswer>& late;  // answers to earlier requests that this entry brings
+    std::optional<OutboxKey> waits_for{}; // the answer is for when this message has been taken
+    std::vector<ShardId> sent{};          // shards that got a new outbox row
+    bool filed = false;                   // something is to be done later: perhaps earlier than all before
+    Wall decided{};                       // in a batch: when the client decided this operation
+    bool hurried = false;                 // kShortSafeAge applies
+    const net::Limits* limits = nullptr;  // of the sender's key
+    u32 bulk = 0; // rows that expiring uploads, growing indexes and deleted snapshots have cost this entry
 
     // The time that inodes get. Past versions and their retention always use the entry's time.
     Wall stamp() const { return decided == Wall{} ? now.wall : decided; }

@@ -14,31 +14,11 @@ struct Question {
     Wall now;
 
     bool name(InodeId dir, const std::string& name) const {
-        bool latest = true;
-        PastEntries::scan(rows, PastNamePrefix{dir, hashOfName(name), name}, [&](const PastEntryKey& key, const PastEntryRow&) {
-            latest = key.until.wall() < now;
-            return false;
-        });
-        return latest;
-    }
-    bool contentOf(InodeId inode) const {
-        bool latest = true;
-        PastContentRows::scan(rows, inode, [&](const PastContentKey& key, const PastContentRow&) {
-            latest = key.until.wall() < now;
-            return false;
-        });
-        return latest;
-    }
-    bool blocksOf(ContentId content) const {
-        bool latest = true;
-        Replaced::scan(
-            rows, ContentPrefix{content}, [&](const ReplacedKey&, const ReplacedRow&) { return latest = false; },
-            ReplacedKey{content, now, 0});
-        return latest;
+        const auto newest = firstKeyIn<PastEntries>(rows, PastNamePrefix{dir, hashOfName(name), name});
+        return !newest || newest->until.wall() < now;
     }
 
-    bool operator()(const Unlink& op) const { return name(op.dir, op.name); }
-    bool operator()(const RemoveDirHere& op) const { return name(op.dir, op.name); }
+    bool operator()(const Among<Unlink, RemoveDirHere> auto& op) const { return name(op.dir, op.name); }
     bool operator()(const CommitBatch& op) const {
         return std::ranges::all_of(op.decisions, [&](const Decision& d) { return std::visit(*this, d.action); });
     }
@@ -47,21 +27,20 @@ struct Question {
     bool operator()(const FinishUpload& op) const {
         return op.commit_mode == CommitMode::kCreate || op.upload.key.contains('\0') || name(op.dir, op.upload.fileName());
     }
-    bool operator()(const SetContent& op) const { return contentOf(op.inode); }
-    bool operator()(const RestoreContent& op) const { return contentOf(op.inode); }
-    bool operator()(const EditContent& op) const { return blocksOf(op.content); }
-    bool operator()(const FoldContent& op) const { return blocksOf(op.content); }
-    bool operator()(const ReplaceBlock& op) const { return blocksOf(op.content); }
-    bool operator()(const RecordParity& op) const { return blocksOf(op.content); }
+    bool operator()(const Among<SetContent, RestoreContent> auto& op) const {
+        const auto newest = firstKeyIn<PastContentRows>(rows, op.inode);
+        return !newest || newest->until.wall() < now;
+    }
+    bool operator()(const Among<EditContent, FoldContent, ReplaceBlock, RecordParity> auto& op) const {
+        return !firstKeyIn<Replaced>(rows, ContentPrefix{op.content}, ReplacedKey{op.content, now, 0});
+    }
     bool operator()(const Step& op) const {
         if (const auto* remove = std::get_if<RemoveEntry>(&op.action)) return !remove->past || name(remove->dir, remove->name);
         if (const auto* set = std::get_if<SetEntry>(&op.action)) return !set->past || name(set->dir, set->name);
         return true;
     }
-    template <class Other>
-    bool operator()(const Other&) const {
-        return true; // it writes times, but nothing in their order
-    }
+    // The other requests write times, but nothing in their order.
+    bool operator()(const auto&) const { return true; }
 };
 
 } // namespace

@@ -565,8 +565,8 @@ struct CountLinks {
     MESSAGE(1, CountLinks)
     InodeId inode;           // lives at the receiver
     i32 nlink = 0, pins = 0; // to add
-    Wall ctime;              // 0: unchanged
-    ClientId hold;           // this client has it open; 0: nobody
+    Wall ctime{};            // 0: unchanged
+    ClientId hold{};         // this client has it open; 0: nobody
     FIELDS(inode, nlink, pins, ctime, hold)
 };
 using OutboxMessage = std::variant<CountLinks>;

@@ -37,9 +37,8 @@ constexpr bool kServersOnly = Among<Op, Deliver, Step, ReportQuota, SetShardCoun
 template <class Op>
 constexpr bool kOwn = Among<Op, Purge, Delivered, FreeSooner, OrderDirectory>;
 template <class Op>
-constexpr bool kUsesQuota = std::is_constructible_v<std::variant<CommitFile, SetContent, EditContent, Symlink, MakeNode,
-                                                                 MakeDirHere, Undelete, RestoreContent, BeginUpload, AddPart>,
-                                                    Op>;
+constexpr bool kUsesQuota = Among<Op, CommitFile, SetContent, EditContent, Symlink, MakeNode, MakeDirHere, Undelete,
+                                  RestoreContent, BeginUpload, AddPart>;
 
 template <class Op>
 Result<> checkSender(bool server, bool own) {
@@ -63,8 +62,8 @@ raft::Answer run(Context& ctx, const Op& op) {
 
 // The leader answers these from its memory, which they change.
 template <class Op>
-constexpr bool kFromMemory = std::is_constructible_v<
-    std::variant<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves, RankVolumes>, Op>;
+constexpr bool kFromMemory =
+    Among<Op, Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves, RankVolumes>;
 
 // Only for the rows that it reads.
 void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& command, const net::Keys& keys) {
@@ -72,7 +71,7 @@ void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& com
     const std::optional<ShardConfig> config = Config::get(rows, {});
     if (!config || !decodeRequest(command.body, request)) return;
     std::vector<raft::LateAnswer> late;
-    Context ctx{rows, now, command.client, command.request, command.server, command.own, *config, keys, late, {}, {}};
+    Context ctx{rows, now, command.client, command.request, command.server, command.own, *config, keys, late};
     ctx.limits = command.limits.get();
     if (!guard(ctx.reading(), request)) return;
     (void)leases::inTheWay(ctx.reading(), request);
@@ -106,7 +105,8 @@ Result<> admitWithinQuota(QuotaReports& reports, const Reading& r, const Op& op)
     if (root.none()) return Ok{};
     store::Transaction scratch(r.rows);
     std::vector<raft::LateAnswer> late;
-    Context ctx{scratch, r.now, r.client, {}, r.server, false, r.config, r.keys, late, {}, {}};
+    Context ctx{
+        .rows = scratch, .now = r.now, .client = r.client, .server = r.server, .config = r.config, .keys = r.keys, .late = late};
     ctx.limits = r.limits;
     if (!shard::apply<Op>(ctx, op) || scratch.failed()) return Ok{};
     auto fits = reports.admit(r, scratch, root);
@@ -159,20 +159,17 @@ raft::StateMachine::Class Shard::classify(std::string_view body) const {
 }
 
 bool Shard::frees(std::string_view body) const {
-    const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
-    return is(Unlink::kTag, RemoveDirHere::kTag, PurgeNow::kTag, RemoveXattr::kTag, SetPolicy::kTag, KeepReservation::kTag,
-              Hold::kTag, SetLock::kTag, KeepLocks::kTag, EndLeases::kTag, SwapLocks::kTag, FoldContent::kTag, ClaimSpace::kTag,
-              AbortUpload::kTag) ||
-           (is(CommitBatch::kTag) && onlyFrees(body));
+    if (net::isOneOf<CommitBatch>(body)) return onlyFrees(body);
+    return net::isOneOf<Unlink, RemoveDirHere, PurgeNow, RemoveXattr, SetPolicy, KeepReservation, Hold, SetLock, KeepLocks,
+                        EndLeases, SwapLocks, FoldContent, ClaimSpace, AbortUpload>(body);
 }
 
 bool Shard::routine(std::string_view body) const { return net::isOneOf<Watch, Usage, GetClaims, GetWaiting, GetQuota>(body); }
 
 bool Shard::background(std::string_view body) const {
-    const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
-    return is(Fate::kTag, ServiceContents::kTag, FindGarbage::kTag, TakeGarbage::kTag, Check::kTag, CheckTotals::kTag,
-              Endangered::kTag, TakeRepairs::kTag, TakeMoves::kTag, OfferBlocks::kTag, AdoptBlocks::kTag, ReplaceBlock::kTag,
-              ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag, DiffSnapshots::kTag, RecordParity::kTag);
+    return net::isOneOf<Fate, ServiceContents, FindGarbage, TakeGarbage, Check, CheckTotals, Endangered, TakeRepairs, TakeMoves,
+                        OfferBlocks, AdoptBlocks, ReplaceBlock, ReportBad, DoneGarbage, RetireService, DiffSnapshots,
+                        RecordParity>(body);
 }
 
 bool Shard::anyMemberAnswers(std::string_view body) const {
@@ -261,7 +258,7 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
             if constexpr (std::is_same_v<Op, TakeLease>)
                 if (leading_ && (leading_->visitors.shared(op.dir, now.age) || leading_->writers.several(now.age)))
                     return Error(Code::Conflict, "other clients use " + show(op.dir) + " or its shard, so it is not leased");
-            auto admitted = shard::admit<Op>(reading, op);
+            auto admitted = shard::admit(reading, op);
             if (!leading_ || rows.failed()) return admitted;
             if constexpr (std::is_same_v<Op, SetLock>)
                 if (admitted.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
@@ -340,29 +337,20 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
 }
 
 void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command& command, raft::Outcome& outcome) {
+    const auto refuse = [&](const Error& why) { outcome.answer = raft::Answer{why, {}}; };
     Request request;
-    if (!decodeRequest(command.body, request)) {
-        outcome.answer = raft::Answer{kUndecodable, {}};
-        return;
-    }
+    if (!decodeRequest(command.body, request)) return refuse(kUndecodable);
     const ShardConfig* c = config(rows);
-    if (!c) {
-        outcome.answer = raft::Answer{kNotFormatted, {}};
-        return;
-    }
-    Context ctx{rows, now, command.client, command.request, command.server, command.own, *c, keys_, outcome.late, {}, {}};
+    if (!c) return refuse(kNotFormatted);
+    Context ctx{rows, now, command.client, command.request, command.server, command.own, *c, keys_, outcome.late};
     ctx.limits = command.limits.get();
     // A missing inode may have been made in another volume since the leader admitted the request.
-    if (auto allowed = guard(ctx.reading(), request); !allowed) {
-        outcome.answer = raft::Answer{allowed.error(), {}};
-        return;
-    }
+    if (auto allowed = guard(ctx.reading(), request); !allowed) return refuse(allowed.error());
     // The leader may have admitted it before the lease was granted. A client repeats its request after Locked, but the
     // coordinator would take that for the outcome of its step.
     if (leases::inTheWay(ctx.reading(), request)) {
         const Code again = std::holds_alternative<Step>(request) ? Code::Busy : Code::Locked;
-        outcome.answer = raft::Answer{Error(again, "another client has a lease on this directory"), {}};
-        return;
+        return refuse(Error(again, "another client has a lease on this directory"));
     }
     raft::Answer answer = std::visit([&](const auto& op) { return run(ctx, op); }, request);
     const bool done = answer.error.code == Code::Ok;
@@ -410,7 +398,7 @@ void Shard::format(store::Transaction& rows, raft::Time now, std::string_view by
     if (c.shard.value >= c.shards) Counters::put(rows, {}, countersOfAddedShard(now.wall));
     if (c.shard != kRoot.shard()) return;
     std::vector<raft::LateAnswer> late;
-    Context ctx{rows, now, {}, {}, true, true, c, keys_, late, {}, {}};
+    Context ctx{.rows = rows, .now = now, .server = true, .own = true, .config = c, .keys = keys_, .late = late};
     Inode root;
     root.mode = S_IFDIR | 0755;
     root.nlink = 2;
@@ -440,13 +428,8 @@ void Shard::recovered(store::Transaction& rows) {
 
 void Shard::raiseNumbers(store::Transaction& rows) {
     // Lost entries may have had locks of sessions that are there yet: those clients must ask again.
-    std::vector<LockSessionKey> sessions;
-    LockSessions::scan(rows, OnlyKey{}, [&](const LockSessionKey& key, const LockSessionRow&) {
-        sessions.push_back(key);
-        return true;
-    });
-    for (const LockSessionKey& key : sessions) LockSessions::erase(rows, key);
-    leases::endAll(rows);
+    eraseRows<LockSessions>(rows, OnlyKey{});
+    eraseRows<LeaseSessions>(rows, OnlyKey{}); // Batches may be lost, too.
     Raised::put(rows, {}, {Generation{Raised::get(rows, {}).value_or(RaisedRow{}).least.value + kRaisedGenerations}});
 }
 
@@ -460,19 +443,10 @@ void Shard::started(const store::Reader& rows, raft::Time now, raft::Leader& lea
     leading_->access_times = GivenAccessTimes(now.wall);
     leading_->changes = now.wall.value;
     if (config(rows)) leading_->quotas.started(rows, config_->shard);
-    std::vector<std::pair<ShardId, u64>> heads;
-    OutboxHeads::scan(rows, OnlyKey{}, [&](const ShardKey& key, const OutboxHead& head) {
-        heads.emplace_back(key.shard, head.last);
-        return true;
-    });
-    for (const auto& [to, last] : heads) {
+    for (const auto& [to, head] : collectRows<OutboxHeads>(rows, OnlyKey{})) {
         PROBE("a new leader looks at what it owes another shard");
-        Sending& s = leading_->sending[to];
-        s.sent = last;
-        Outbox::scan(rows, ShardKey{to}, [&](const OutboxKey& key, const OutboxRow&) {
-            s.sent = key.number - 1;
-            return false;
-        });
+        const auto first = firstKeyIn<Outbox>(rows, to);
+        leading_->sending[to.shard].sent = first ? first->number - 1 : head.last;
     }
 }
 

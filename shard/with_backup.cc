@@ -4,7 +4,6 @@
 #include "core/data/generation.h"
 #include "raft/replica/with_backup.h"
 #include "shard/content/reservations.h"
-#include "shard/sharing/leases.h"
 
 namespace skua::shard {
 
@@ -13,18 +12,9 @@ namespace {
 // Sustained, of one shard, since the backup.
 constexpr u64 kIdsEachSecond = 1u << 15, kReservationsEachSecond = 64;
 
-template <class T>
-bool any(const store::Reader& rows) {
-    bool found = false;
-    T::scan(rows, typename T::All{}, [&](const auto&, const auto&) {
-        found = true;
-        return false;
-    });
-    return found;
-}
-
 bool unused(const store::Reader& rows) {
-    return !any<Entries>(rows) && !any<PastEntries>(rows) && !any<SpanRows>(rows) && !any<Garbage>(rows) && !any<Outbox>(rows);
+    return !anyRow<Entries>(rows, OnlyKey{}) && !anyRow<PastEntries>(rows, OnlyKey{}) && !anyRow<SpanRows>(rows, OnlyKey{}) &&
+           !anyRow<Garbage>(rows, OnlyKey{}) && !anyRow<Outbox>(rows, OnlyKey{});
 }
 
 // Disks, clients and their caches still have what was made after the backup.
@@ -35,7 +25,7 @@ void raise(store::Transaction& rows, u64 seconds) {
     const u64 reservations = counters.last_reservation + (u64{1} << 20) + seconds * kReservationsEachSecond;
     counters.last_reservation = static_cast<u32>(std::min<u64>(reservations, reservations::kLastCounted));
     Counters::put(rows, {}, counters);
-    leases::endAll(rows);
+    eraseRows<LeaseSessions>(rows, OnlyKey{}); // Their later batches are lost.
     const u64 least = Raised::get(rows, {}).value_or(RaisedRow{}).least.value;
     Raised::put(rows, {}, {Generation{least + (1 + seconds) * kRaisedGenerations}});
 }

@@ -15,22 +15,11 @@
 #include "shard/snapshots/saving.h"
 #include "shard/space/totals.h"
 
-namespace skua::shard {
-
-namespace contents {
+namespace skua::shard::contents {
 namespace {
 
 Error badSpan(const SpanRecord& s, std::string_view why) {
     return Error(Code::Invalid, "span at " + std::to_string(s.offset) + ": " + std::string(why));
-}
-
-// The blocks of spans that are not left out.
-std::vector<BlockId> idsOf(const std::vector<SpanWithProofs>& spans) {
-    std::vector<BlockId> ids;
-    for (const SpanWithProofs& s : spans)
-        for (const BlockRef& b : s.span.blocks)
-            if (b.service.value != 0) ids.push_back(b.id);
-    return ids;
 }
 
 Result<> checkParity(const SpanWithProofs& s) {
@@ -55,15 +44,11 @@ Policy retentionFor(const Context& ctx, const Inode& file, const KeptAsIn& kept)
 }
 
 // Removes some spans of a content that nobody names any more. True: more are left.
-bool dieALittle(Context& ctx, ContentId content) {
+bool eraseSomeSpans(Context& ctx, ContentId content) {
     SpanRowsOf rows(ctx, content);
-    std::vector<SpanRecord> spans;
-    SpanRows::scan(ctx.rows, ContentPrefix{content}, [&](const SpanKey&, const SpanRecord& s) {
-        spans.push_back(s);
-        return spans.size() < kSpansPerStep;
-    });
+    const auto spans = collectRows<SpanRows>(ctx.rows, ContentPrefix{content}, {.most = kSpansPerStep});
     std::vector<BlockRef> blocks;
-    for (const SpanRecord& s : spans) {
+    for (const auto& [_, s] : spans) {
         rows.erase(s);
         if (!s.repeats) addPresent(s, blocks);
     }
@@ -77,10 +62,6 @@ bool dieALittle(Context& ctx, ContentId content) {
     return false;
 }
 
-void die(Context& ctx, ContentId content) {
-    if (dieALittle(ctx, content)) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingContent, content.value);
-}
-
 // The content of an Inode or a PastContentRow.
 template <class Row>
 void dieWith(Context& ctx, const Row& row) {
@@ -90,26 +71,17 @@ void dieWith(Context& ctx, const Row& row) {
     die(ctx, row.content);
 }
 
-// The row goes, its content stays.
-void erasePast(Context& ctx, InodeId inode, Wall until, const PastContentRow& row, bool filed) {
-    PastContentRows::erase(ctx.rows, {inode, wire::Newest::of(until)});
-    if (filed) expiry::unfile(ctx, row.filed, ExpiryKind::kPastContent, inode.value, until.value);
-    totals::add(ctx, {.past_bytes = -static_cast<i64>(row.stored)}, row.volume);
+// Stores the row, and files its expiry row for `when`. It must not have one.
+void filePast(Context& ctx, const PastContentKey& key, PastContentRow& row, Due when) {
+    row.filed = expiry::file(ctx, when, ExpiryKind::kPastContent, key.inode.value, key.until.wall().value);
+    PastContentRows::put(ctx.rows, key, row);
 }
 
-// Some of a dead inode's past contents; files the rest.
-void pastsDie(Context& ctx, InodeId inode) {
-    constexpr std::size_t kPerStep = 8;
-    std::vector<std::pair<Wall, PastContentRow>> pasts;
-    PastContentRows::scan(ctx.rows, inode, [&](const PastContentKey& key, const PastContentRow& row) {
-        pasts.emplace_back(key.until.wall(), row);
-        return pasts.size() < kPerStep;
-    });
-    for (const auto& [until, row] : pasts) {
-        erasePast(ctx, inode, until, row, true);
-        dieWith(ctx, row);
-    }
-    if (pasts.size() == kPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingInode, inode.value);
+// The row goes, its content stays.
+void erasePast(Context& ctx, const PastContentKey& key, const PastContentRow& row, bool filed) {
+    PastContentRows::erase(ctx.rows, key);
+    if (filed) expiry::unfile(ctx, row.filed, ExpiryKind::kPastContent, key.inode.value, key.until.wall().value);
+    totals::add(ctx, {.past_bytes = -static_cast<i64>(row.stored)}, row.volume);
 }
 
 Result<PastContentRow> loadPast(const Context& ctx, InodeId inode, Wall until) {
@@ -194,44 +166,35 @@ Result<> checkSpan(ContentId content, ReservationId reservation, const SpanRecor
     return Ok{};
 }
 
-// --- a content comes ----------------------------------------------------------------------------------------
-
-Result<> append(Context& ctx, ReservationId reservation, ContentId content, const std::vector<SpanWithProofs>& spans,
-                u64& covered, u64& stored, u32 most_spans) {
-    if (spans.size() > most_spans) return Error(Code::Invalid, "too many spans in one request: stage them in batches");
-    SpanRowsOf rows(ctx, content);
-    for (const SpanWithProofs& s : spans) {
-        TRY_OK(checkSpan(content, reservation, s.span));
-        if (s.span.offset != covered)
-            return badSpan(s.span, "expected at " + std::to_string(covered) + ", without gap or overlap");
-        covered = s.span.end();
-        rows.put(s.span);
-    }
-    TRY_OK(reservations::useBlocks(ctx, reservation, content, idsOf(spans)));
-    rows.finish();
-    stored += rows.stored();
+Result<> checkInline(const Bytes& bytes, u64 size) {
+    if (bytes.value.size() > kMaxInline) return Error(Code::TooLarge, "more inline bytes than 64 KiB: write blocks");
+    if (bytes.value.size() != size) return Error(Code::Invalid, "size is not that of the inline bytes");
     return Ok{};
 }
 
-Result<StageSpans::Reply> stage(Context& ctx, const StageSpans& op) {
-    if (!op.content.wellFormed() || op.content.none()) return Error(Code::Invalid, "no content id");
-    if (op.spans.empty()) return Error(Code::Invalid, "nothing to stage");
-    TRY(const ReservationRow reservation, reservations::use(ctx, op.reservation));
-    TRY_OK(reservations::checkInRange(ctx, reservation, op.content.counter(), op.content.shard()));
-    const Age deadline{ctx.now.age.value + stagedFor(reservation)};
-    auto staged = Staged::get(ctx.rows, {op.content});
-    if (!staged) {
-        TRY_OK(reservations::useContent(ctx, op.reservation, reservation, op.content));
-        staged.emplace();
-        staged->reservation = op.reservation;
-        expiry::file(ctx, Due::at(deadline), ExpiryKind::kStaged, op.content.value);
+std::vector<BlockId> idsOf(const std::vector<SpanWithProofs>& spans) {
+    std::vector<BlockId> ids;
+    for (const SpanWithProofs& s : spans)
+        for (const BlockRef& b : s.span.blocks)
+            if (b.service.value != 0) ids.push_back(b.id);
+    return ids;
+}
+
+// --- a content comes ----------------------------------------------------------------------------------------
+
+Result<Appended> append(Context& ctx, const std::vector<SpanWithProofs>& spans, const Append& to) {
+    if (spans.size() > to.most_spans) return Error(Code::Invalid, "too many spans in one request: stage them in batches");
+    SpanRowsOf rows(ctx, to.at.content);
+    u64 end = to.at.offset;
+    for (const SpanWithProofs& s : spans) {
+        TRY_OK(checkSpan(to.at.content, to.reservation, s.span));
+        if (s.span.offset != end) return badSpan(s.span, "expected at " + std::to_string(end) + ", without gap or overlap");
+        end = s.span.end();
+        rows.put(s.span);
     }
-    if (staged->reservation != op.reservation) return Error(Code::Invalid, "staged under another reservation");
-    TRY_OK(append(ctx, op.reservation, op.content, op.spans, staged->covered, staged->stored));
-    staged->spans += static_cast<u32>(op.spans.size());
-    staged->deadline = deadline;
-    Staged::put(ctx.rows, {op.content}, *staged);
-    return StageSpans::Reply{staged->covered};
+    TRY_OK(reservations::useBlocks(ctx, to.reservation, to.at.content, idsOf(spans)));
+    rows.finish();
+    return Appended{end, rows.stored()};
 }
 
 Result<> make(Context& ctx, ReservationId id, const NewContent& c, Inode& inode) {
@@ -248,22 +211,20 @@ Result<> make(Context& ctx, ReservationId id, const NewContent& c, Inode& inode)
     }
     if (c.inline_bytes) {
         if (staged || !c.spans.empty() || c.span_count != 0) return Error(Code::Invalid, "inline bytes and spans at once");
-        if (c.inline_bytes->value.size() > kMaxInline)
-            return Error(Code::TooLarge, "more inline bytes than 64 KiB: write blocks");
-        if (c.inline_bytes->value.size() != c.size) return Error(Code::Invalid, "size is not that of the inline bytes");
+        TRY_OK(checkInline(*c.inline_bytes, c.size));
     }
-    u64 covered = staged ? staged->covered : 0, stored = c.inline_bytes ? c.size : staged ? staged->stored : 0;
-    const u64 count = (staged ? staged->spans : 0) + c.spans.size();
-    TRY_OK(append(ctx, id, c.content, c.spans, covered, stored));
-    if (!c.inline_bytes && covered != c.size)
-        return Error(Code::Invalid, "spans cover " + std::to_string(covered) + " of " + std::to_string(c.size) + " bytes");
+    const StagedRow before = staged.value_or(StagedRow{});
+    const u64 count = before.spans + c.spans.size();
+    TRY(const Appended added, append(ctx, c.spans, {.at = {c.content, before.covered}, .reservation = id}));
+    if (!c.inline_bytes && added.end != c.size)
+        return Error(Code::Invalid, "spans cover " + std::to_string(added.end) + " of " + std::to_string(c.size) + " bytes");
     if (count != c.span_count)
         return Error(Code::Invalid, std::to_string(count) + " spans are there, the request says " + std::to_string(c.span_count));
     if (staged) Staged::erase(ctx.rows, {c.content}); // its expiry row will find nothing
     inode.content = c.content;
     inode.generation = kFirstGeneration;
     inode.size = c.size;
-    inode.stored = stored;
+    inode.stored = c.inline_bytes ? c.size : before.stored + added.stored;
     inode.apart = false; // that was the content before
     small::set(ctx, inode, c.inline_bytes);
     return Ok{};
@@ -276,33 +237,35 @@ void toPast(Context& ctx, InodeId id, const Inode& inode, const KeptAsIn& kept) 
     snapshots::keepContentOf(ctx, id);
     if (inode.size == 0) return dieWith(ctx, inode);
     const expiry::Fate fate = expiry::fateOf(ctx, retentionFor(ctx, inode, kept));
-    const Wall until = ctx.now.wall;
     PastContentRow row{inode.content,      inode.generation, inode.size,      inode.stored, inode.mtime,
                        inode.inline_bytes, fate.purge,       fate.not_before, {},           inode.apart};
     row.volume = inode.volume;
-    row.filed = expiry::file(ctx, Due::at(fate.purge), ExpiryKind::kPastContent, id.value, until.value);
-    PastContentRows::put(ctx.rows, {id, wire::Newest::of(until)}, row);
+    filePast(ctx, {id, wire::Newest::of(ctx.now.wall)}, row, Due::at(fate.purge));
     totals::add(ctx, {.past_bytes = static_cast<i64>(row.stored)}, row.volume);
 }
 
 Result<> restore(Context& ctx, InodeId id, Wall until, Inode& inode, const KeptAsIn& kept) {
     TRY(PastContentRow row, loadPast(ctx, id, until));
-    erasePast(ctx, id, until, row, true);
+    erasePast(ctx, {id, wire::Newest::of(until)}, row, /*filed=*/true);
     toPast(ctx, id, inode, kept);
-    inode.content = row.content;
-    inode.generation = row.generation;
-    inode.size = row.size;
-    inode.stored = row.stored;
-    inode.mtime = row.mtime;
-    inode.inline_bytes = std::move(row.inline_bytes);
-    inode.apart = row.apart;
+    showPast(inode, std::move(row));
     return Ok{};
+}
+
+void showPast(Inode& inode, PastContentRow past) {
+    inode.content = past.content;
+    inode.generation = past.generation;
+    inode.size = past.size;
+    inode.stored = past.stored;
+    inode.mtime = past.mtime;
+    inode.inline_bytes = std::move(past.inline_bytes);
+    inode.apart = past.apart;
 }
 
 void inodeDied(Context& ctx, InodeId id, const Inode& inode) {
     snapshots::keepContentOf(ctx, id);
     if (!inode.content.none()) dieWith(ctx, inode);
-    pastsDie(ctx, id);
+    erasePastsOf(ctx, id);
 }
 
 void abandon(Context& ctx, ContentId content) {
@@ -314,64 +277,51 @@ Result<> purgePast(Context& ctx, InodeId id, Wall until) {
     TRY(PastContentRow row, loadPast(ctx, id, until));
     expiry::unfile(ctx, row.filed, ExpiryKind::kPastContent, id.value, until.value);
     row.purge = std::min(row.purge, ctx.now.wall);
-    row.filed =
-        expiry::file(ctx, Due::at(std::max(row.not_before, ctx.now.age)), ExpiryKind::kPastContent, id.value, until.value);
-    PastContentRows::put(ctx.rows, {id, wire::Newest::of(until)}, row);
+    filePast(ctx, {id, wire::Newest::of(until)}, row, Due::at(std::max(row.not_before, ctx.now.age)));
     return Ok{};
 }
 
-} // namespace contents
-
 // --- when it is due ----------------------------------------------------------------------------------------------
 
-namespace expiry {
-
-template <>
-void expire<ExpiryKind::kPastContent>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const InodeId inode{key.id};
-    const PastContentKey at{inode, wire::Newest::of(key.extra)};
-    auto row = PastContentRows::get(ctx.rows, at);
+void expirePast(Context& ctx, const PastContentKey& key) {
+    auto row = PastContentRows::get(ctx.rows, key);
     if (!row) return;
-    const auto held = holds::heldUntil(ctx, row->content);
-    if (tooYoung(ctx, row->not_before) || held) {
-        const Age later = std::max(row->not_before, held.value_or(Age{}));
-        row->filed = file(ctx, Due::at(later), ExpiryKind::kPastContent, key.id, key.extra);
-        PastContentRows::put(ctx.rows, at, *row);
-        return;
-    }
-    contents::erasePast(ctx, inode, {key.extra}, *row, false);
-    contents::dieWith(ctx, *row);
+    const auto held = holds::heldUntil(ctx, row->content.value);
+    if (expiry::tooYoung(ctx, row->not_before) || held)
+        return filePast(ctx, key, *row, Due::at(std::max(row->not_before, held.value_or(Age{}))));
+    erasePast(ctx, key, *row, /*filed=*/false);
+    dieWith(ctx, *row);
 }
 
-template <>
-void expire<ExpiryKind::kStaged>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const ContentId content{key.id};
+void expireStaged(Context& ctx, ContentId content) {
     auto row = Staged::get(ctx.rows, {content});
     if (!row) return;
     // Whoever keeps the reservation still wants it.
     const auto reservation = Reservations::get(ctx.rows, {row->reservation});
     if (row->deadline <= ctx.now.age && reservation) {
-        row->deadline = {ctx.now.age.value + contents::stagedFor(*reservation)};
+        row->deadline = {ctx.now.age.value + stagedFor(*reservation)};
         Staged::put(ctx.rows, {content}, *row);
     }
     if (row->deadline > ctx.now.age) {
-        file(ctx, Due::at(row->deadline), ExpiryKind::kStaged, key.id);
+        expiry::file(ctx, Due::at(row->deadline), ExpiryKind::kStaged, content.value);
         return;
     }
     PROBE("a staged content was given up");
     Staged::erase(ctx.rows, {content});
-    contents::die(ctx, content);
+    die(ctx, content);
 }
 
-template <>
-void expire<ExpiryKind::kDyingContent>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    contents::die(ctx, {key.id});
+void die(Context& ctx, ContentId content) {
+    if (eraseSomeSpans(ctx, content)) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingContent, content.value);
 }
 
-template <>
-void expire<ExpiryKind::kDyingInode>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    contents::pastsDie(ctx, {key.id});
+void erasePastsOf(Context& ctx, InodeId inode) {
+    constexpr std::size_t kPerStep = 8;
+    const auto pasts = collectRows<PastContentRows>(ctx.rows, inode, {.most = kPerStep});
+    for (const auto& [key, row] : pasts) {
+        erasePast(ctx, key, row, /*filed=*/true);
+        dieWith(ctx, row);
+    }
+    if (pasts.size() == kPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingInode, inode.value);
 }
-
-} // namespace expiry
-} // namespace skua::shard
+} // namespace skua::shard::contents

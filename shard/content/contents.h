@@ -31,12 +31,20 @@ Result<> checkProofs(const Reading&, const std::vector<SpanWithProofs>&, u32 mos
 Result<> checkProof(const Reading&, const BlockRef&, u32 length, const Proof&);
 // What a span says for itself: geometry, ids, services, how many blocks are there.
 Result<> checkSpan(ContentId, ReservationId, const SpanRecord&);
+Result<> checkInline(const Bytes&, u64 size);
+// The blocks of these spans that were not left out.
+std::vector<BlockId> idsOf(const std::vector<SpanWithProofs>&);
 
 // --- a content comes ----------------------------------------------------------------------------------------
-// Puts the spans at `covered`, and adds their bytes to both numbers. The caller has checked the reservation.
-Result<> append(Context&, ReservationId, ContentId, const std::vector<SpanWithProofs>&, u64& covered, u64& stored,
-                u32 most_spans = kMaxSpansPerCommit);
-Result<StageSpans::Reply> stage(Context&, const StageSpans&);
+struct Append {
+    SpanKey at;                // where the first span must begin
+    ReservationId reservation; // The caller has checked it.
+    u32 most_spans = kMaxSpansPerCommit;
+};
+struct Appended {
+    u64 end = 0, stored = 0; // where the last span ends, and the bytes that are not in holes
+};
+Result<Appended> append(Context&, const std::vector<SpanWithProofs>&, const Append&);
 // A whole new content, with what was staged of it, for `inode`: sets its content, generation, size, stored
 // and inline bytes, and leaves the rest. The inode's row is the caller's to store.
 Result<> make(Context&, ReservationId, const NewContent&, Inode& inode);
@@ -55,6 +63,17 @@ void inodeDied(Context&, InodeId, const Inode&);
 void abandon(Context&, ContentId);
 // Ends the retention, not the 30 minutes.
 Result<> purgePast(Context&, InodeId, Wall until);
+// Gives `inode` the bytes and the mtime of a past content. It writes no row.
+void showPast(Inode& inode, PastContentRow past);
+
+// --- when an expiry row is due (names/expiry.h); each is a bounded step, and files the next one ---------------------
+
+void expirePast(Context&, const PastContentKey&);
+void expireStaged(Context&, ContentId);
+void expireReplaced(Context&, ContentId, Wall since); // Those blocks become garbage.
+void die(Context&, ContentId);                        // Nobody names the content any more.
+void erasePastsOf(Context&, InodeId);                 // The inode is dead.
+void dropGarbage(Context&, BlockServiceId);           // The disk is gone for good.
 
 // --- blocks -----------------------------------------------------------------------------------------------------
 Result<> replaceBlock(Context&, const ReplaceBlock&);

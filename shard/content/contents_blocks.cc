@@ -35,6 +35,12 @@ void addGarbage(Context& ctx, const std::vector<BlockRef>& blocks) {
     totals::add(ctx, {.garbage_blocks = added});
 }
 
+void dropGarbage(Context& ctx, BlockServiceId service) {
+    const std::size_t gone = eraseRows<Garbage>(ctx.rows, ServicePrefix{service}, kMostGarbage);
+    totals::add(ctx, {.garbage_blocks = -static_cast<i64>(gone)});
+    if (gone == kMostGarbage) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kRetiredService, service.value);
+}
+
 // Rule 4 of "Exactly once": while the reservation lives its blocks may still be committed. When its row is
 // gone they cannot be, and what is referenced then is so by span rows or by rows of replaced blocks.
 Result<std::vector<FateOf>> fates(const Reading& r, BlockServiceId service, const std::vector<BlockId>& blocks) {
@@ -52,13 +58,12 @@ Result<std::vector<FateOf>> fates(const Reading& r, BlockServiceId service, cons
     std::set<BlockId> referenced;
     for (const auto& [content, wanted] : group(r.config, others)) {
         findBlocks(r.rows, service, content, wanted, [&](const SpanRecord&, const BlockId& id) { referenced.insert(id); });
-        Replaced::scan(r.rows, ContentPrefix{content}, [&](const ReplacedKey&, const ReplacedRow& row) {
+        forEachRow<Replaced>(r.rows, ContentPrefix{content}, [&](const ReplacedKey&, const ReplacedRow& row) {
             for (const BlockRef& b : row.blocks)
                 if (b.service == service && wanted.contains(b.id)) {
                     PROBE("the sweep asks for a block that was replaced lately");
                     referenced.insert(b.id);
                 }
-            return true;
         });
     }
     std::vector<FateOf> out;

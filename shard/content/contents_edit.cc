@@ -77,10 +77,7 @@ Result<> checkPuts(const Reshape& change) {
 }
 
 Result<> useNewBlocks(Context& ctx, const Reshape& change) {
-    std::vector<BlockId> ids;
-    for (const SpanWithProofs& s : change.puts)
-        for (const BlockRef& b : s.span.blocks)
-            if (b.service.value != 0) ids.push_back(b.id);
+    const std::vector<BlockId> ids = idsOf(change.puts);
     if (ids.empty()) return Ok{};
     TRY_OK(reservations::use(ctx, change.reservation));
     return reservations::useBlocks(ctx, change.reservation, change.content, ids);
@@ -199,9 +196,7 @@ Result<EditContent::Reply> editByPatches(Context& ctx, const EditContent& op, In
 Result<EditContent::Reply> editBySpans(Context& ctx, const EditContent& op, Inode& inode, snapshots::ContentSaver& saver) {
     if (op.inline_bytes) {
         if (!op.spans.empty()) return Error(Code::Invalid, "inline bytes and spans at once");
-        if (op.inline_bytes->value.size() > kMaxInline)
-            return Error(Code::TooLarge, "more inline bytes than 64 KiB: write blocks");
-        if (op.inline_bytes->value.size() != op.size) return Error(Code::Invalid, "size is not that of the inline bytes");
+        TRY_OK(checkInline(*op.inline_bytes, op.size));
     }
     const bool was_small = small::is(inode);
     const u64 old_end = was_small ? 0 : inode.size, new_end = op.inline_bytes ? 0 : op.size;

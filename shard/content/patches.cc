@@ -14,16 +14,11 @@ constexpr u32 kFewestPagesRead = 16, kMostPagesRead = 256, kPagesErasedAtOnce = 
 
 PageKey pageAt(ContentId content, u64 offset) { return {content, offset / kPatchWindow, offset / kPage}; }
 
-// Numbers and rows of the first windows that overlap [from, to).
-std::map<u64, WindowRow> windowsIn(const store::Reader& rows, ContentId content, u64 from, u64 to, std::size_t most) {
-    std::map<u64, WindowRow> found;
-    const auto visit = [&](const WindowKey& key, const WindowRow& row) {
-        if (key.window * kPatchWindow >= to) return false;
-        found[key.window] = row;
-        return found.size() < most;
-    };
-    Windows::scan(rows, ContentPrefix{content}, visit, WindowKey{content, from / kPatchWindow});
-    return found;
+// The first windows that overlap [from, to).
+Rows<Windows> windowsIn(const store::Reader& rows, ContentId content, u64 from, u64 to, std::size_t most) {
+    const auto within = [&](const WindowKey& key) { return key.window * kPatchWindow < to; };
+    const WindowKey first{content, from / kPatchWindow};
+    return collectRowsWhile<Windows>(rows, ContentPrefix{content}, within, {.from = first, .most = most});
 }
 
 // Visits the patched pages of one window that overlap [from, to), while `visit` returns true.
@@ -104,9 +99,9 @@ Result<u32> PatchesOf::add(const std::vector<Patch>& patches, Generation base) {
 
 void PatchesOf::remove(u64 from, u64 to, Generation seen) {
     if (pages() == 0 || from >= to) return;
-    for (auto& [number, window] : windowsIn(ctx_.rows, inode_.content, from, to, kMostPatchedPages)) {
+    for (auto& [at, window] : windowsIn(ctx_.rows, inode_.content, from, to, kMostPatchedPages)) {
         std::vector<std::pair<PageKey, PatchedPage>> changed;
-        eachPage(ctx_.rows, {inode_.content, number}, from, to, [&](const PageKey& key, const PatchedPage& page) {
+        eachPage(ctx_.rows, at, from, to, [&](const PageKey& key, const PatchedPage& page) {
             if (page.generation <= seen) row_.patch_bytes += replaceIn(changed.emplace_back(key, page).second, from, to, nullptr);
             else PROBE("a fold keeps a later patch");
             return true;
@@ -118,8 +113,8 @@ void PatchesOf::remove(u64 from, u64 to, Generation seen) {
             row_.patched_pages -= page.patches.empty();
         }
         window.since = std::max(window.since, seen);
-        if (window.pages == 0) Windows::erase(ctx_.rows, {inode_.content, number});
-        else Windows::put(ctx_.rows, {inode_.content, number}, window);
+        if (window.pages == 0) Windows::erase(ctx_.rows, at);
+        else Windows::put(ctx_.rows, at, window);
     }
 }
 
@@ -153,9 +148,9 @@ std::vector<Patch> readPatches(const store::Reader& rows, ContentId content, u64
     u64 to = spans.back().end();
     u32 left = std::clamp(pages, kFewestPagesRead, kMostPagesRead);
     // The first window may have no page behind `from`, and one more page shows where to cut.
-    for (const auto& [number, _] : windowsIn(rows, content, from, to, left + 2)) {
-        if (number * kPatchWindow >= to) break;
-        eachPage(rows, {content, number}, from, to, [&](const PageKey& key, const PatchedPage& page) {
+    for (const auto& [window, _] : windowsIn(rows, content, from, to, left + 2)) {
+        if (window.window * kPatchWindow >= to) break;
+        eachPage(rows, window, from, to, [&](const PageKey& key, const PatchedPage& page) {
             if (left == 0) {
                 to = key.page * kPage;
                 more = true;
@@ -184,15 +179,10 @@ bool onlyOverwrite(const store::Reader& rows, ContentId content, const std::vect
 bool erasePatches(Context& ctx, ContentId content) {
     const auto windows = windowsIn(ctx.rows, content, 0, kMaxFileSize, kPagesErasedAtOnce);
     std::size_t left = kPagesErasedAtOnce;
-    for (const auto& [number, _] : windows) {
-        std::vector<PageKey> keys;
-        eachPage(ctx.rows, {content, number}, 0, kMaxFileSize, [&](const PageKey& key, const PatchedPage&) {
-            keys.push_back(key);
-            return --left > 0;
-        });
-        for (const PageKey& key : keys) PatchedPages::erase(ctx.rows, key);
+    for (const auto& [window, _] : windows) {
+        left -= eraseRows<PatchedPages>(ctx.rows, window, left);
         if (left == 0) return true;
-        Windows::erase(ctx.rows, {content, number});
+        Windows::erase(ctx.rows, window);
     }
     return windows.size() == kPagesErasedAtOnce;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 #include "core/base/probe.h"
 #include "core/data/receipt.h"
 #include "shard/names/expiry.h"
@@ -34,6 +35,14 @@ bool markUsed(Context& ctx, ReservationId id, const ReservationRow& row, u64 cou
     used.*ids |= bit;
     UsedIds::put(ctx.rows, key, used);
     return true;
+}
+
+// Marks a block as used in `words`, which has the rows of Used that were read so far. False: it was.
+bool markBlock(const store::Reader& rows, ReservationId id, ContentId content, u32 n, std::map<u32, u64>& words) {
+    const auto [word, unread] = words.try_emplace(n / 64);
+    if (unread) word->second = Used::get(rows, {id, content, n / 64}).value_or(UsedRow{}).bits;
+    const u64 bit = u64{1} << n % 64;
+    return (std::exchange(word->second, word->second | bit) & bit) == 0;
 }
 
 // Whatever is used of a content of the reservation's own, its id is: nobody may begin it anew.
@@ -115,19 +124,10 @@ Result<> useContent(Context& ctx, ReservationId id, const ReservationRow& row, C
 
 Result<> useBlocks(Context& ctx, ReservationId id, ContentId content, const std::vector<BlockId>& blocks) {
     std::map<u32, u64> words;
-    for (const BlockId& b : blocks) {
-        const u32 word = b.n / 64;
-        auto at = words.find(word);
-        if (at == words.end()) {
-            const auto row = Used::get(ctx.rows, {id, content, word});
-            at = words.emplace(word, row ? row->bits : 0).first;
-        }
-        const u64 bit = u64{1} << b.n % 64;
-        if (at->second & bit)
+    for (const BlockId& b : blocks)
+        if (!markBlock(ctx.rows, id, content, b.n, words))
             return Error(Code::Invalid,
                          "block " + std::to_string(b.n) + " of " + show(id) + " was used before: write it under a new id");
-        at->second |= bit;
-    }
     putUsed(ctx, id, content, words);
     return Ok{};
 }
@@ -136,19 +136,8 @@ std::vector<BlockRef> useTheRest(Context& ctx, ReservationId id, ContentId conte
     std::vector<BlockRef> rest;
     std::map<u32, u64> words;
     for (const BlockRef& b : blocks) {
-        const u32 word = b.id.n / 64;
-        auto at = words.find(word);
-        if (at == words.end()) {
-            const auto row = Used::get(ctx.rows, {id, content, word});
-            at = words.emplace(word, row ? row->bits : 0).first;
-        }
-        const u64 bit = u64{1} << b.id.n % 64;
-        if (at->second & bit) {
-            PROBE("blocks are abandoned that were committed");
-            continue;
-        }
-        at->second |= bit;
-        rest.push_back(b);
+        if (markBlock(ctx.rows, id, content, b.id.n, words)) rest.push_back(b);
+        else PROBE("blocks are abandoned that were committed");
     }
     // From level 6 on, the content can still be committed with other blocks: a writer abandons the spans that it has moved.
     if (!ctx.now.has(Feature::kUncommittedMoves)) putUsed(ctx, id, content, words);
@@ -157,47 +146,22 @@ std::vector<BlockRef> useTheRest(Context& ctx, ReservationId id, ContentId conte
     return rest;
 }
 
-namespace {
-
-// What it had used; the row itself is gone, so nobody can use any of it again.
 void forgetUsed(Context& ctx, ReservationId id) {
-    std::vector<UsedKey> gone;
-    Used::scan(ctx.rows, id, [&](const UsedKey& key, const UsedRow&) {
-        gone.push_back(key);
-        return gone.size() < kUsedPerStep;
-    });
-    for (const UsedKey& key : gone) Used::erase(ctx.rows, key);
-    std::vector<UsedIdsKey> ids; // bounded by kMostIds
-    UsedIds::scan(ctx.rows, id, [&](const UsedIdsKey& key, const UsedIdsRow&) {
-        ids.push_back(key);
-        return true;
-    });
-    for (const UsedIdsKey& key : ids) UsedIds::erase(ctx.rows, key);
-    if (gone.size() == kUsedPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kUsedIds, id.value);
+    const std::size_t gone = eraseRows<Used>(ctx.rows, id, kUsedPerStep);
+    eraseRows<UsedIds>(ctx.rows, id); // bounded by kMostIds
+    if (gone == kUsedPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kUsedIds, id.value);
 }
 
-} // namespace
-} // namespace skua::shard::reservations
-
-namespace skua::shard::expiry {
-
-template <>
-void expire<ExpiryKind::kReservation>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const ReservationId id{key.id};
+void expire(Context& ctx, ReservationId id) {
     const auto row = Reservations::get(ctx.rows, {id});
     if (!row) return;
     if (row->until > ctx.now.age) {
         PROBE("a reservation that was used meanwhile does not end yet");
-        file(ctx, Due::at(row->until), ExpiryKind::kReservation, id.value);
+        expiry::file(ctx, Due::at(row->until), ExpiryKind::kReservation, id.value);
         return;
     }
     Reservations::erase(ctx.rows, {id});
-    reservations::forgetUsed(ctx, id);
+    forgetUsed(ctx, id);
 }
 
-template <>
-void expire<ExpiryKind::kUsedIds>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    reservations::forgetUsed(ctx, {key.id});
-}
-
-} // namespace skua::shard::expiry
+} // namespace skua::shard::reservations

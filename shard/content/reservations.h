@@ -44,4 +44,9 @@ Result<> useBlocks(Context&, ReservationId, ContentId, const std::vector<BlockId
 // Marks those of `blocks` that were in no content yet as used, so that none will ever have them: these.
 std::vector<BlockRef> useTheRest(Context&, ReservationId, ContentId, const std::vector<BlockRef>& blocks);
 
+// Ends the reservation, or files it again if it was used meanwhile.
+void expire(Context&, ReservationId);
+// Removes what an ended one had used, in bounded steps. Its own row is gone, so nobody can use any of that again.
+void forgetUsed(Context&, ReservationId);
+
 } // namespace skua::shard::reservations

@@ -129,26 +129,19 @@ Generation generationOf(const store::Reader& rows, ContentId content) {
     return row ? row->generation : kFirstGeneration;
 }
 
-} // namespace contents
-} // namespace skua::shard
-
-namespace skua::shard::expiry {
-
-template <>
-void expire<ExpiryKind::kReplacedSpan>(Context& ctx, const ExpiryKey& key, const Expiry&) {
+void expireReplaced(Context& ctx, ContentId content, Wall since) {
     constexpr std::size_t kRowsPerStep = 4;
-    std::vector<std::pair<ReplacedKey, ReplacedRow>> found;
-    Replaced::scan(ctx.rows, ReplacedPrefix{{key.id}, {key.extra}}, [&](const ReplacedKey& at, const ReplacedRow& row) {
-        found.emplace_back(at, row);
-        return found.size() < kRowsPerStep;
-    });
+    const auto found = collectRows<Replaced>(ctx.rows, ReplacedPrefix{content, since}, {.most = kRowsPerStep});
     for (const auto& [at, row] : found) {
         Replaced::erase(ctx.rows, at);
-        contents::addGarbage(ctx, row.blocks);
+        addGarbage(ctx, row.blocks);
         if (auto total = ReplacedTotal::get(ctx.rows, {}))
             ReplacedTotal::put(ctx.rows, {}, {total->bytes - row.bytes, total->last});
     }
-    if (found.size() == kRowsPerStep) file(ctx, Due::at(ctx.now.age), ExpiryKind::kReplacedSpan, key.id, key.extra);
+    if (found.size() == kRowsPerStep)
+        expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kReplacedSpan, content.value, since.value);
 }
 
-} // namespace skua::shard::expiry
+} // namespace contents
+
+} // namespace skua::shard

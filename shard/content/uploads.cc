@@ -11,9 +11,7 @@
 #include "shard/names/inodes.h"
 #include "shard/space/quotas.h"
 
-namespace skua::shard {
-
-namespace uploads {
+namespace skua::shard::uploads {
 namespace {
 
 Error noUpload(std::string_view why = "it may have been finished or aborted") {
@@ -45,10 +43,7 @@ void storeChanged(Context& ctx, const std::optional<Inode>& before, UploadRow& r
 // Removes all that an unfinished upload has, except its own row and its spans.
 void release(Context& ctx, const Inode& counted, const UploadRow& row) {
     const ContentId content = row.name.content;
-    std::vector<PartKey> parts;
-    Parts::scan(ctx.rows, ContentPrefix{content}, [&](const PartKey& key, const Part&) { return parts.push_back(key), true; });
-    for (const PartKey& key : parts) Parts::erase(ctx.rows, key);
-    ctx.bulk += static_cast<u32>(parts.size());
+    ctx.bulk += static_cast<u32>(eraseRows<Parts>(ctx.rows, ContentPrefix{content}));
     ListedUploads::erase(ctx.rows, {row.top, row.name});
     DirUploads::erase(ctx.rows, {row.dir, content});
     expiry::unfile(ctx, row.filed, ExpiryKind::kUpload, content.value);
@@ -67,15 +62,12 @@ std::size_t movePart(Context& ctx, UploadRow& upload, u32 number, std::optional<
     const ContentId content = upload.name.content;
     const u64 first = offsetOfPart(number);
     if (offset == first) return 0;
-    std::vector<SpanRecord> spans;
-    const auto take = [&](const SpanKey& key, const SpanRecord& span) {
-        return key.offset < first + kPartStride && (spans.push_back(span), true);
-    };
-    SpanRows::scan(ctx.rows, ContentPrefix{content}, take, SpanKey{content, first});
+    const auto in_part = [&](const SpanKey& key) { return key.offset < first + kPartStride; };
+    auto spans = collectRowsWhile<SpanRows>(ctx.rows, ContentPrefix{content}, in_part, {.from = SpanKey{content, first}});
     SpanRowsOf rows(ctx, content);
     std::vector<BlockRef> garbage;
-    for (const SpanRecord& span : spans) rows.erase(span);
-    for (SpanRecord& span : spans) {
+    for (const auto& [_, span] : spans) rows.erase(span);
+    for (auto& [_, span] : spans) {
         span.offset = span.offset - first + offset.value_or(0);
         if (offset) rows.put(span);
         else addPresent(span, garbage);
@@ -107,11 +99,10 @@ Result<> choose(const Context& ctx, UploadRow& upload, const std::vector<PartVer
 // In ascending order, so that a part's place is free. True: all parts are in their places.
 bool joinSome(Context& ctx, UploadRow& upload, const std::vector<PartVersion>& chosen) {
     const ContentId content = upload.name.content;
-    std::vector<Part> parts;
-    const auto take = [&](const PartKey&, const Part& part) { return parts.push_back(part), parts.size() <= kMovedAtOnce; };
-    Parts::scan(ctx.rows, ContentPrefix{content}, take, PartKey{content, upload.next_part});
+    const PartKey next{content, upload.next_part};
+    const auto parts = collectRows<Parts>(ctx.rows, ContentPrefix{content}, {.from = next, .most = kMovedAtOnce + 1});
     std::size_t moved = 0;
-    for (const Part& part : parts) {
+    for (const auto& [_, part] : parts) {
         if (moved >= kMovedAtOnce) return false;
         const bool stays = std::ranges::binary_search(chosen, part.number, {}, &PartVersion::number);
         moved += std::max<std::size_t>(1, movePart(ctx, upload, part.number, stays ? std::optional(upload.size) : std::nullopt));
@@ -124,7 +115,7 @@ bool joinSome(Context& ctx, UploadRow& upload, const std::vector<PartVersion>& c
 
 Result<> makeFile(Context& ctx, const UploadRow& upload, const FinishUpload& op) {
     const ContentId content = upload.name.content;
-    TRY(Inode file, inodes::fresh(ctx, inodeOf(content), InodeType::kFile, S_IFREG | (op.mode & 07777), op.uid, op.gid));
+    TRY(Inode file, inodes::fresh(ctx, inodeOf(content), {.mode = S_IFREG | (op.mode & 07777), .uid = op.uid, .gid = op.gid}));
     TRY_OK(inodes::setXattrs(file, op.xattrs));
     file.content = content;
     file.generation = kFirstGeneration;
@@ -152,21 +143,9 @@ bool isUnfinished(const store::Reader& rows, ContentId content) {
     return row && row->state != UploadState::kFinished;
 }
 
-bool anyIn(const store::Reader& rows, InodeId dir) {
-    bool any = false;
-    DirUploads::scan(rows, DirPrefix{dir}, [&](const DirUploadKey&, const Nothing&) { return any = true, false; });
-    return any;
-}
-
 bool readSpans(const store::Reader& rows, ContentId content, u64 from, u32 limit, std::vector<SpanRecord>& to) {
-    bool more = false;
-    const auto take = [&](const SpanKey&, const SpanRecord& span) {
-        more = to.size() == limit;
-        if (!more) to.push_back(span);
-        return !more;
-    };
-    SpanRows::scan(rows, ContentPrefix{content}, take, SpanKey{content, from});
-    return more;
+    const auto take = [&](const SpanKey&, const SpanRecord& span) { to.push_back(span); };
+    return visitPage<SpanRows>(rows, ContentPrefix{content}, {.from = SpanKey{content, from}, .most = limit}, take);
 }
 
 Result<UploadName> begin(Context& ctx, const BeginUpload& op) {
@@ -209,13 +188,14 @@ Result<> add(Context& ctx, const AddPart& op) {
     if (earlier) movePart(ctx, upload, op.number, std::nullopt);
     // The wall time of the log can go back.
     const Wall added = std::max(ctx.now.wall, Wall{earlier ? earlier->added.value + 1 : 0});
-    u64 end = offsetOfPart(op.number), size = 0;
+    const u64 offset = offsetOfPart(op.number);
     TRY_OK(reservations::use(ctx, op.reservation));
-    TRY_OK(contents::append(ctx, op.reservation, content, op.spans, end, size, kMostSpansInPart));
-    if (size > kPartStride || end != offsetOfPart(op.number) + size)
+    const contents::Append part{.at = {content, offset}, .reservation = op.reservation, .most_spans = kMostSpansInPart};
+    TRY(const auto written, contents::append(ctx, op.spans, part));
+    if (written.stored > kPartStride || written.end != offset + written.stored)
         return Error(Code::Invalid, "a part has at most 8 GiB, and no holes");
-    upload.stored += size;
-    Parts::put(ctx.rows, {content, op.number}, {op.number, added, size, op.sums});
+    upload.stored += written.stored;
+    Parts::put(ctx.rows, {content, op.number}, {op.number, added, written.stored, op.sums});
     storeChanged(ctx, before, upload);
     return Ok{};
 }
@@ -249,15 +229,12 @@ Result<> abort(Context& ctx, const UploadName& name) {
     return Ok{};
 }
 
-} // namespace uploads
-
-template <>
-void expiry::expire<ExpiryKind::kUpload>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    auto row = Uploads::get(ctx.rows, {{key.id}});
+void expire(Context& ctx, ContentId content) {
+    auto row = Uploads::get(ctx.rows, {content});
     if (!row) return;
-    if (row->until <= ctx.now.age && ctx.bulk < kMostBulk) return uploads::forget(ctx, *row);
-    row->filed = file(ctx, Due::at(row->until), ExpiryKind::kUpload, key.id);
-    Uploads::put(ctx.rows, {{key.id}}, *row);
+    if (row->until <= ctx.now.age && ctx.bulk < kMostBulk) return forget(ctx, *row);
+    row->filed = expiry::file(ctx, Due::at(row->until), ExpiryKind::kUpload, content.value);
+    Uploads::put(ctx.rows, {content}, *row);
 }
 
-} // namespace skua::shard
+} // namespace skua::shard::uploads

@@ -21,7 +21,6 @@ inline constexpr u32 kMovedAtOnce = 1'024; // span rows in one finish(), which g
 // NotFound: the sender has no such upload.
 Result<UploadRow> load(const Reading&, const UploadName&);
 bool isUnfinished(const store::Reader&, ContentId);
-bool anyIn(const store::Reader&, InodeId dir);
 // As contents::readSpans(), but across gaps.
 bool readSpans(const store::Reader&, ContentId, u64 from, u32 limit, std::vector<SpanRecord>&);
 
@@ -30,5 +29,7 @@ Result<> add(Context&, const AddPart&);
 // True: the file has its name.
 Result<bool> finish(Context&, const FinishUpload&);
 Result<> abort(Context&, const UploadName&);
+// Removes an upload whose time is over, or files it again.
+void expire(Context&, ContentId);
 
 } // namespace skua::shard::uploads

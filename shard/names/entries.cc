@@ -6,13 +6,9 @@
 #include "shard/names/inodes.h"
 #include "shard/names/order.h"
 
-namespace skua::shard {
-
-namespace entries {
+namespace skua::shard::entries {
 
 namespace {
-
-Error show(Code code, const std::string& name) { return Error(code, "name " + name.substr(0, 120)); }
 
 // The directory changes with its entries.
 void touch(const Context& ctx, Dir& dir) { dir.row.mtime = dir.row.ctime = ctx.stamp(); }
@@ -31,27 +27,27 @@ void loses(Context& ctx, Dir& dir, const std::string& name, InodeId target) {
 }
 
 // What `name` named until now. A directory was pinned by CloseDir; anything else loses a link for a pin.
-void toPast(Context& ctx, const Dir& dir, const std::string& name, const Entry& entry, ClientId hold, bool replaced,
-            const Remover& remover) {
+void toPast(Context& ctx, const Dir& dir, const std::string& name, const Entry& entry, const Removal& how, bool replaced) {
     const InodeId target = entry.target;
     const auto fate = expiry::fateOf(ctx, dir.row.directory->resolved);
     PastEntryRow past;
     past.target = target;
-    if (ctx.now.has(Feature::kRemovers))
-        past.ending = {entry.edge, ctx.decided, replaced, {remover.process, remover.program.substr(0, kMaxProgramName)}};
+    if (ctx.now.has(Feature::kRemovers)) {
+        past.ending = {entry.edge, ctx.decided, replaced, {}};
+        if (how.remover) past.ending.remover = {how.remover->process, how.remover->program.substr(0, kMaxProgramName)};
+    }
     past.purge = fate.purge;
     past.not_before = fate.not_before;
-    past.filed = expiry::file(ctx, Due::at(fate.purge), ExpiryKind::kPastEntry, dir.id.value, ctx.now.wall.value, name);
-    PastEntries::put(ctx.rows, pastKeyOf(dir.id, name, ctx.now.wall), past);
-    if (!target.isDirectory()) inodes::count(ctx, target, -1, 1, ctx.stamp(), hold);
+    filePast(ctx, pastKeyOf(dir.id, name, ctx.now.wall), past, Due::at(fate.purge));
+    if (!target.isDirectory())
+        inodes::count(ctx, {.inode = target, .nlink = -1, .pins = 1, .ctime = ctx.stamp(), .hold = how.open_by});
 }
 
 // The name names `target` from now on; what was there, if anything, was looked at.
-void setOver(Context& ctx, Dir& dir, const EntryKey& key, const std::optional<Entry>& there, InodeId target, bool past,
-             ClientId hold) {
+void setOver(Context& ctx, Dir& dir, const EntryKey& key, const std::optional<Entry>& there, InodeId target, const Removal& how) {
     if (there && !there->target.none()) {
         loses(ctx, dir, key.name, there->target);
-        if (past) toPast(ctx, dir, key.name, *there, hold, /*replaced=*/true, {});
+        if (how.keep_past) toPast(ctx, dir, key.name, *there, how, /*replaced=*/true);
     }
     Entries::put(ctx.rows, key, {target, ctx.now.wall, TxnId{}});
     gains(ctx, dir, key.name, target);
@@ -64,7 +60,24 @@ Result<> checkTarget(const Context& ctx, InodeId target) {
     return Ok{};
 }
 
+Result<InodeId> replace(Context& ctx, InodeId id, const std::string& name, InodeId target) {
+    TRY_OK(checkName(name));
+    TRY_OK(checkTarget(ctx, target));
+    TRY(Dir dir, open(ctx, id));
+    const auto key = keyOf(id, name);
+    const auto there = Entries::get(ctx.rows, key);
+    const InodeId old = there ? there->target : InodeId{};
+    if (old.isDirectory()) return nameError(Code::IsDirectory, name);
+    if (!old.none() && old == target) return Error::exists(target);
+    TRY_OK(checkUnlocked(there, TxnId{}));
+    setOver(ctx, dir, key, there, target, {.keep_past = true});
+    store(ctx, dir);
+    return old;
+}
+
 } // namespace
+
+Error nameError(Code code, const std::string& name) { return Error(code, "name " + name.substr(0, 120)); }
 
 std::optional<Entry> visible(const store::Reader& rows, InodeId dir, const std::string& name) {
     auto entry = Entries::get(rows, keyOf(dir, name));
@@ -90,9 +103,7 @@ Result<> add(Context& ctx, Dir& dir, const std::string& name, InodeId target, Tx
     const auto there = Entries::get(ctx.rows, key);
     TRY_OK(checkUnlocked(there, txn));
     if (there && !there->target.none()) return Error::exists(there->target);
-    Entries::put(ctx.rows, key, {target, ctx.now.wall, TxnId{}});
-    gains(ctx, dir, name, target);
-    touch(ctx, dir);
+    setOver(ctx, dir, key, there, target, {});
     return Ok{};
 }
 
@@ -103,53 +114,38 @@ Result<> add(Context& ctx, InodeId id, const std::string& name, InodeId target) 
     return Ok{};
 }
 
-Result<> set(Context& ctx, Dir& dir, const std::string& name, InodeId target, bool past, ClientId hold, TxnId txn) {
+Result<> set(Context& ctx, Dir& dir, const std::string& name, InodeId target, const Removal& how) {
     TRY_OK(checkName(name));
     TRY_OK(checkTarget(ctx, target));
     const auto key = keyOf(dir.id, name);
     const auto there = Entries::get(ctx.rows, key);
-    TRY_OK(checkUnlocked(there, txn));
-    setOver(ctx, dir, key, there, target, past, hold);
+    TRY_OK(checkUnlocked(there, how.txn));
+    setOver(ctx, dir, key, there, target, how);
     return Ok{};
 }
 
-Result<> remove(Context& ctx, Dir& dir, const std::string& name, bool past, ClientId hold, TxnId txn, const Remover& remover) {
+Result<> remove(Context& ctx, Dir& dir, const std::string& name, const Removal& how) {
     TRY_OK(checkName(name));
     const auto key = keyOf(dir.id, name);
     const auto there = Entries::get(ctx.rows, key);
-    TRY_OK(checkUnlocked(there, txn));
-    if (!there || there->target.none()) return show(Code::NotFound, name);
+    TRY_OK(checkUnlocked(there, how.txn));
+    if (!there || there->target.none()) return nameError(Code::NotFound, name);
     Entries::erase(ctx.rows, key);
     loses(ctx, dir, name, there->target);
     touch(ctx, dir);
-    if (past) toPast(ctx, dir, name, *there, hold, /*replaced=*/false, remover);
+    if (how.keep_past) toPast(ctx, dir, name, *there, how, /*replaced=*/false);
     return Ok{};
 }
 
 // It was there and is open still: the totals stay as they are.
 void store(Context& ctx, const Dir& dir) { Inodes::put(ctx.rows, {dir.id}, dir.row); }
 
-Result<InodeId> replace(Context& ctx, InodeId id, const std::string& name, InodeId target) {
-    TRY_OK(checkName(name));
-    TRY_OK(checkTarget(ctx, target));
-    TRY(Dir dir, open(ctx, id));
-    const auto key = keyOf(id, name);
-    const auto there = Entries::get(ctx.rows, key);
-    const InodeId old = there ? there->target : InodeId{};
-    if (old.isDirectory()) return show(Code::IsDirectory, name);
-    if (!old.none() && old == target) return Error::exists(target);
-    TRY_OK(checkUnlocked(there, TxnId{}));
-    setOver(ctx, dir, key, there, target, /*past=*/true, {});
-    store(ctx, dir);
-    return old;
-}
-
 Result<> checkExpected(const store::Reader& rows, InodeId dir, const std::string& name, const Expected& expected) {
     TRY_OK(checkName(name));
     const auto entry = visible(rows, dir, name);
-    if (!entry || entry->target != expected.inode) return show(Code::Conflict, name);
+    if (!entry || entry->target != expected.inode) return nameError(Code::Conflict, name);
     const auto row = Inodes::get(rows, {expected.inode});
-    if (row && ContentVersion{row->content, row->generation} != expected.version) return show(Code::Conflict, name);
+    if (row && ContentVersion{row->content, row->generation} != expected.version) return nameError(Code::Conflict, name);
     return Ok{};
 }
 
@@ -169,41 +165,33 @@ Result<PastEntryRow> loadPast(const store::Reader& rows, const PastEntryKey& key
 
 void erasePast(Context& ctx, const PastEntryKey& key, const PastEntryRow& row) {
     PastEntries::erase(ctx.rows, key);
-    if (row.lock == TxnId{})
-        expiry::unfile(ctx, row.filed, ExpiryKind::kPastEntry, key.dir.value, key.until.wall().value, key.name);
+    if (row.lock == TxnId{}) unfilePast(ctx, key, row);
 }
 
-bool hasPast(const store::Reader& rows, InodeId dir) {
-    bool any = false;
-    PastEntries::scan(rows, DirPrefix{dir}, [&](const PastEntryKey&, const PastEntryRow&) {
-        any = true;
-        return false;
-    });
-    return any;
+void filePast(Context& ctx, const PastEntryKey& key, PastEntryRow& row, Due when) {
+    row.filed = expiry::file(ctx, when, ExpiryKind::kPastEntry, key.dir.value, key.until.wall().value, key.name);
+    PastEntries::put(ctx.rows, key, row);
+}
+
+void unfilePast(Context& ctx, const PastEntryKey& key, const PastEntryRow& row) {
+    expiry::unfile(ctx, row.filed, ExpiryKind::kPastEntry, key.dir.value, key.until.wall().value, key.name);
 }
 
 PastEntry show(const ShardConfig& config, const store::Reader& rows, const PastEntryKey& key, const PastEntryRow& row) {
     return {key.name, key.until.wall(), row.target, row.purge, inodes::attributesHere(config, rows, row.target)};
 }
 
-} // namespace entries
-
 // Retention is over. Holds need no look here: a held inode outlives its last pin until the hold ends.
-template <>
-void expiry::expire<ExpiryKind::kPastEntry>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const InodeId dir{key.id};
-    const auto at = entries::pastKeyOf(dir, key.name, Wall{key.extra});
-    auto row = PastEntries::get(ctx.rows, at);
+void expirePast(Context& ctx, const PastEntryKey& key) {
+    auto row = PastEntries::get(ctx.rows, key);
     if (!row || row->lock != TxnId{}) return;
-    if (tooYoung(ctx, row->not_before)) {
+    if (expiry::tooYoung(ctx, row->not_before)) {
         PROBE("a past name's retention is over before its thirty minutes");
-        row->filed = file(ctx, Due::at(row->not_before), ExpiryKind::kPastEntry, key.id, key.extra, key.name);
-        PastEntries::put(ctx.rows, at, *row);
-        return;
+        return filePast(ctx, key, *row, Due::at(row->not_before));
     }
-    PastEntries::erase(ctx.rows, at);
-    inodes::count(ctx, row->target, 0, -1, Wall{});
-    inodes::reconsider(ctx, dir);
+    PastEntries::erase(ctx.rows, key);
+    inodes::count(ctx, {.inode = row->target, .pins = -1});
+    inodes::reconsider(ctx, key.dir);
 }
 
-} // namespace skua::shard
+} // namespace skua::shard::entries

@@ -18,6 +18,9 @@ inline PastEntryKey pastKeyOf(InodeId dir, const std::string& name, Wall until) 
     return {dir, hashOfName(name), name, wire::Newest::of(until)};
 }
 
+// A refusal that quotes the name.
+Error nameError(Code, const std::string& name);
+
 // What is there for everybody to see; none: nothing.
 std::optional<Entry> visible(const store::Reader&, InodeId dir, const std::string& name);
 // Locked if a transaction other than `txn` holds the name.
@@ -35,25 +38,31 @@ Result<Dir> open(const Context&, InodeId dir);
 Result<> add(Context&, Dir&, const std::string& name, InodeId target, TxnId txn = {});
 // The same in one go, for an operation that makes one entry.
 Result<> add(Context&, InodeId dir, const std::string& name, InodeId target);
-// The name goes on to name `target`, whatever it named; `past`: what it named becomes a past entry and loses
-// a link. Any lock on it ends.
-Result<> set(Context&, Dir&, const std::string& name, InodeId target, bool past, ClientId hold = {}, TxnId txn = {});
+
+// How a name stops referring to its inode.
+struct Removal {
+    bool keep_past = false;           // The name becomes a past entry, and the inode loses a link.
+    ClientId open_by{};               // This client has the inode open, and gets a hold on it.
+    TxnId txn{};                      // This transaction may have locked the name.
+    const Remover* remover = nullptr; // The past entry records it.
+};
+// The name goes on to name `target`, whatever it named. Any lock on it ends.
+Result<> set(Context&, Dir&, const std::string& name, InodeId target, const Removal&);
 // The name goes. NotFound if it names nothing.
-Result<> remove(Context&, Dir&, const std::string& name, bool past, ClientId hold = {}, TxnId txn = {},
-                const Remover& remover = {});
+Result<> remove(Context&, Dir&, const std::string& name, const Removal&);
 void store(Context&, const Dir&); // call once after the changes
 
-// CommitFile's replace: what was there becomes past and the name names `target`. Returns the old target or 0.
-// IsDirectory if that is what is there.
-Result<InodeId> replace(Context&, InodeId dir, const std::string& name, InodeId target);
 Result<> checkExpected(const store::Reader&, InodeId dir, const std::string& name, const Expected&);
-// add() or replace() of a new file, if the condition holds.
+// Names a new file, if the condition holds. Returns the inode that it has replaced, or 0. IsDirectory: that is a directory.
 Result<InodeId> commit(Context&, InodeId dir, const std::string& name, InodeId file, CommitMode, const std::optional<Expected>&);
 
 // --- past entries ---
 Result<PastEntryRow> loadPast(const store::Reader&, const PastEntryKey&);
 void erasePast(Context&, const PastEntryKey&, const PastEntryRow&); // the row and its expiry row
-bool hasPast(const store::Reader&, InodeId dir);
+// Stores the row, and files its expiry row for `when`. It must not have one.
+void filePast(Context&, const PastEntryKey&, PastEntryRow&, Due when);
+void unfilePast(Context&, const PastEntryKey&, const PastEntryRow&); // only its expiry row
+void expirePast(Context&, const PastEntryKey&);
 PastEntry show(const ShardConfig&, const store::Reader&, const PastEntryKey&, const PastEntryRow&);
 
 } // namespace skua::shard::entries

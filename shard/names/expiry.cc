@@ -1,6 +1,16 @@
 #include "shard/names/expiry.h"
 #include <algorithm>
+#include "shard/content/contents.h"
+#include "shard/content/reservations.h"
+#include "shard/content/uploads.h"
+#include "shard/names/entries.h"
+#include "shard/names/holds.h"
+#include "shard/names/order.h"
+#include "shard/names/outbox.h"
 #include "shard/names/policy.h"
+#include "shard/sharing/leases.h"
+#include "shard/sharing/locks.h"
+#include "shard/snapshots/history.h"
 
 namespace skua::shard::expiry {
 
@@ -9,48 +19,45 @@ namespace {
 u64 nowOn(Scale scale, raft::Time now) { return scale == Scale::kWall ? now.wall.value : now.age.value; }
 
 // Due rows of one scale, the oldest first, at most `limit`.
-std::vector<std::pair<ExpiryKey, Expiry>> due(const store::Reader& rows, Scale scale, raft::Time now, std::size_t limit) {
-    std::vector<std::pair<ExpiryKey, Expiry>> found;
-    if (limit == 0) return found;
-    const PurgedRow purged = Purged::get(rows, {}).value_or(PurgedRow{});
-    ExpiryKey from;
-    from.scale = scale;
-    from.time = scale == Scale::kWall ? purged.wall : purged.age;
-    Expiries::scan(
-        rows, scale,
-        [&](const ExpiryKey& key, const Expiry& row) {
-            if (key.time > nowOn(scale, now)) return false;
-            found.emplace_back(key, row);
-            return found.size() < limit;
-        },
-        from);
-    return found;
+Rows<Expiries> due(const store::Reader& rows, Scale scale, raft::Time now, std::size_t limit) {
+    if (limit == 0) return {};
+    const auto is_due = [&](const ExpiryKey& key) { return key.time <= nowOn(scale, now); };
+    return collectRowsWhile<Expiries>(rows, scale, is_due, {.from = firstKey(rows, scale), .most = limit});
 }
 
-void run(Context& ctx, const ExpiryKey& key, const Expiry& row) {
+void run(Context& ctx, const ExpiryKey& key) {
+    const u64 id = key.id, extra = key.extra;
     switch (key.kind) {
-        case ExpiryKind::kPastEntry: return expire<ExpiryKind::kPastEntry>(ctx, key, row);
-        case ExpiryKind::kPastContent: return expire<ExpiryKind::kPastContent>(ctx, key, row);
-        case ExpiryKind::kHold: return expire<ExpiryKind::kHold>(ctx, key, row);
-        case ExpiryKind::kReservation: return expire<ExpiryKind::kReservation>(ctx, key, row);
-        case ExpiryKind::kStaged: return expire<ExpiryKind::kStaged>(ctx, key, row);
-        case ExpiryKind::kReplacedSpan: return expire<ExpiryKind::kReplacedSpan>(ctx, key, row);
-        case ExpiryKind::kDyingContent: return expire<ExpiryKind::kDyingContent>(ctx, key, row);
-        case ExpiryKind::kDyingInode: return expire<ExpiryKind::kDyingInode>(ctx, key, row);
-        case ExpiryKind::kRetiredService: return expire<ExpiryKind::kRetiredService>(ctx, key, row);
-        case ExpiryKind::kUsedIds: return expire<ExpiryKind::kUsedIds>(ctx, key, row);
-        case ExpiryKind::kLockSession: return expire<ExpiryKind::kLockSession>(ctx, key, row);
-        case ExpiryKind::kLeaseSession: return expire<ExpiryKind::kLeaseSession>(ctx, key, row);
-        case ExpiryKind::kLateAnswer: return expire<ExpiryKind::kLateAnswer>(ctx, key, row);
-        case ExpiryKind::kOrdering: return expire<ExpiryKind::kOrdering>(ctx, key, row);
-        case ExpiryKind::kUpload: return expire<ExpiryKind::kUpload>(ctx, key, row);
-        case ExpiryKind::kDeletedSnapshot: return expire<ExpiryKind::kDeletedSnapshot>(ctx, key, row);
+        case ExpiryKind::kPastEntry: return entries::expirePast(ctx, entries::pastKeyOf(InodeId{id}, key.name, Wall{extra}));
+        case ExpiryKind::kPastContent: return contents::expirePast(ctx, {InodeId{id}, wire::Newest::of(extra)});
+        case ExpiryKind::kHold: return holds::expire(ctx, {id, ClientId{extra}});
+        case ExpiryKind::kReservation: return reservations::expire(ctx, ReservationId{id});
+        case ExpiryKind::kStaged: return contents::expireStaged(ctx, ContentId{id});
+        case ExpiryKind::kReplacedSpan: return contents::expireReplaced(ctx, ContentId{id}, Wall{extra});
+        case ExpiryKind::kDyingContent: return contents::die(ctx, ContentId{id});
+        case ExpiryKind::kDyingInode: return contents::erasePastsOf(ctx, InodeId{id});
+        case ExpiryKind::kRetiredService: return contents::dropGarbage(ctx, BlockServiceId{static_cast<u32>(id)});
+        case ExpiryKind::kUsedIds: return reservations::forgetUsed(ctx, ReservationId{id});
+        case ExpiryKind::kLockSession: return locks::expireSession(ctx, ClientId{id}, Age{extra});
+        case ExpiryKind::kLeaseSession: return leases::expireSession(ctx, id);
+        case ExpiryKind::kLateAnswer: return outbox::answerLate(ctx, {ShardId{static_cast<u16>(id)}, extra});
+        case ExpiryKind::kOrdering: return order::buildFrom(ctx, {InodeId{id}, extra, key.name});
+        case ExpiryKind::kUpload: return uploads::expire(ctx, ContentId{id});
+        case ExpiryKind::kDeletedSnapshot: return snapshots::continueDeletion(ctx, {InodeId{id}, SnapshotId{extra}});
     }
 }
 
 } // namespace
 
-Due file(Context& ctx, Due when, ExpiryKind kind, u64 id, u64 extra, const std::string& name, const Expiry& row) {
+ExpiryKey firstKey(const store::Reader& rows, Scale scale) {
+    const PurgedRow purged = Purged::get(rows, {}).value_or(PurgedRow{});
+    ExpiryKey key;
+    key.scale = scale;
+    key.time = scale == Scale::kWall ? purged.wall : purged.age;
+    return key;
+}
+
+Due file(Context& ctx, Due when, ExpiryKind kind, u64 id, u64 extra, const std::string& name) {
     // Never in the past: purge() does not look there again.
     when.time = std::max(when.time, nowOn(when.scale, ctx.now));
     // But after a clock that was ahead, the present is where purge() has been already.
@@ -59,7 +66,7 @@ Due file(Context& ctx, Due when, ExpiryKind kind, u64 id, u64 extra, const std::
             purged->wall = when.time;
             Purged::put(ctx.rows, {}, *purged);
         }
-    Expiries::put(ctx.rows, {when.scale, when.time, kind, id, extra, name}, row);
+    Expiries::put(ctx.rows, {when.scale, when.time, kind, id, extra, name}, {});
     ctx.filed = true;
     return when;
 }
@@ -77,21 +84,21 @@ Earliest earliest(const store::Reader& rows) {
 }
 
 void purge(Context& ctx, u32 limit) {
-    auto rows = due(ctx.rows, Scale::kAge, ctx.now, limit);
-    auto by_wall = due(ctx.rows, Scale::kWall, ctx.now, limit - rows.size());
+    const auto by_age = due(ctx.rows, Scale::kAge, ctx.now, limit);
+    const auto by_wall = due(ctx.rows, Scale::kWall, ctx.now, limit - by_age.size());
+    if (by_age.empty() && by_wall.empty()) return;
     PurgedRow purged = Purged::get(ctx.rows, {}).value_or(PurgedRow{});
-    if (!rows.empty()) purged.age = std::max(purged.age, rows.back().first.time);
+    if (!by_age.empty()) purged.age = std::max(purged.age, by_age.back().first.time);
     if (!by_wall.empty()) purged.wall = std::max(purged.wall, by_wall.back().first.time);
-    rows.insert(rows.end(), std::make_move_iterator(by_wall.begin()), std::make_move_iterator(by_wall.end()));
-    if (rows.empty()) return;
     Purged::put(ctx.rows, {}, purged);
-    for (const auto& [key, _] : rows) take(ctx, key);
+    for (const auto& [key, _] : by_age) take(ctx, key);
+    for (const auto& [key, _] : by_wall) take(ctx, key);
 }
 
 void take(Context& ctx, const ExpiryKey& key) {
     if (!Expiries::has(ctx.rows, key)) return;
     Expiries::erase(ctx.rows, key);
-    run(ctx, key, {});
+    run(ctx, key);
 }
 
 Fate fateOf(const Context& ctx, const Policy& policy) {

@@ -7,8 +7,11 @@
 namespace skua::shard::expiry {
 
 // Files a row, not earlier than now; returns where it is, for unfile().
-Due file(Context&, Due when, ExpiryKind kind, u64 id, u64 extra = 0, const std::string& name = {}, const Expiry& row = {});
+Due file(Context&, Due when, ExpiryKind kind, u64 id, u64 extra = 0, const std::string& name = {});
 void unfile(Context&, Due filed, ExpiryKind kind, u64 id, u64 extra = 0, const std::string& name = {});
+
+// Where a scan of that scale begins: behind the tombstones of the rows that were purged.
+ExpiryKey firstKey(const store::Reader&, Scale);
 
 // The times of the first rows of both scales: nothing is due before. Holds until something is filed.
 struct Earliest {
@@ -19,45 +22,8 @@ Earliest earliest(const store::Reader&);
 // Takes at most `limit` due rows off, the oldest first, and does what each says. One call of a handler is
 // bounded work; what is left it files again.
 void purge(Context&, u32 limit);
-// Does what one row says, whether it is due or not. Nothing happens if the row is gone.
+// Removes one row and calls its handler, whether it is due or not. Nothing happens if the row is gone.
 void take(Context&, const ExpiryKey&);
-
-// The handlers; the row is already removed. In the file that owns what is purged.
-template <ExpiryKind kKind>
-void expire(Context&, const ExpiryKey&, const Expiry&);
-// Declared here, so that no file that calls one can make the general one instead.
-template <>
-void expire<ExpiryKind::kPastEntry>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kPastContent>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kHold>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kReservation>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kStaged>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kReplacedSpan>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kDyingContent>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kDyingInode>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kRetiredService>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kUsedIds>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kLockSession>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kLeaseSession>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kLateAnswer>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kOrdering>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kUpload>(Context&, const ExpiryKey&, const Expiry&);
-template <>
-void expire<ExpiryKind::kDeletedSnapshot>(Context&, const ExpiryKey&, const Expiry&);
 
 // When what stops being visible now may be purged: retention by `policy`, and never within kSafeAge.
 struct Fate {

@@ -3,9 +3,7 @@
 #include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
 
-namespace skua::shard {
-
-namespace holds {
+namespace skua::shard::holds {
 
 void put(Context& ctx, u64 id, ClientId client) {
     const HoldKey key{id, client};
@@ -21,35 +19,27 @@ void release(Context& ctx, u64 id, ClientId client) {
     auto old = Holds::get(ctx.rows, key);
     if (!old) return;
     expiry::unfile(ctx, Due::at(old->until), ExpiryKind::kHold, id, client.value);
-    Holds::erase(ctx.rows, key);
-    inodes::reconsider(ctx, InodeId{id});
+    expire(ctx, key);
 }
 
-std::optional<Age> heldUntil(const store::Reader& rows, raft::Time now, u64 id) {
+std::optional<Age> heldUntil(const Context& ctx, u64 id) {
     std::optional<Age> last;
-    Holds::scan(rows, HoldPrefix{id}, [&](const HoldKey&, const HoldRow& row) {
-        if (row.until > now.age) last = std::max(last.value_or(Age{}), row.until);
-        return true;
+    forEachRow<Holds>(ctx.rows, HoldPrefix{id}, [&](const HoldKey&, const HoldRow& row) {
+        if (row.until > ctx.now.age) last = std::max(last.value_or(Age{}), row.until);
     });
     return last;
 }
 
 bool heldByAnother(const Context& ctx, InodeId id) {
-    bool held = false;
-    Holds::scan(ctx.rows, HoldPrefix{id.value}, [&](const HoldKey& key, const HoldRow& row) {
-        held = row.until > ctx.now.age && key.client != ctx.client;
-        return !held;
-    });
-    return held;
+    const auto by_another = [&](const HoldKey& key, const HoldRow& row) {
+        return row.until > ctx.now.age && key.client != ctx.client;
+    };
+    return anyRow<Holds>(ctx.rows, HoldPrefix{id.value}, by_another);
 }
 
-} // namespace holds
-
-// A hold ends, and what it kept is looked at again.
-template <>
-void expiry::expire<ExpiryKind::kHold>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    Holds::erase(ctx.rows, {key.id, ClientId{key.extra}});
+void expire(Context& ctx, const HoldKey& key) {
+    Holds::erase(ctx.rows, key);
     inodes::reconsider(ctx, InodeId{key.id});
 }
 
-} // namespace skua::shard
+} // namespace skua::shard::holds

@@ -8,10 +8,10 @@ namespace skua::shard::holds {
 
 void put(Context&, u64 id, ClientId); // or prolongs
 void release(Context&, u64 id, ClientId);
+// A hold ends, and what it kept is looked at again.
+void expire(Context&, const HoldKey&);
 // The end of the last one; none: nobody holds it.
-std::optional<Age> heldUntil(const store::Reader&, raft::Time now, u64 id);
-inline std::optional<Age> heldUntil(const Context& ctx, InodeId id) { return heldUntil(ctx.rows, ctx.now, id.value); }
-inline std::optional<Age> heldUntil(const Context& ctx, ContentId id) { return heldUntil(ctx.rows, ctx.now, id.value); }
+std::optional<Age> heldUntil(const Context&, u64 id);
 // By a client other than the sender of this request.
 bool heldByAnother(const Context&, InodeId);
 

@@ -5,8 +5,6 @@
 #include "core/base/sim_check.h"
 #include "shard/content/contents.h"
 #include "shard/content/small_contents.h"
-#include "shard/names/entries.h"
-#include "shard/names/expiry.h"
 #include "shard/names/holds.h"
 #include "shard/names/outbox.h"
 #include "shard/sharing/locks.h"
@@ -33,11 +31,11 @@ bool hasSpans(const Inode& row) { return !row.content.none() && !small::is(row);
 bool keptAlive(const Context& ctx, InodeId id, const Inode& row) {
     if (row.directory) {
         if (!row.directory->closed || row.pins > 0) return true;
-        if (entries::hasPast(ctx.rows, id)) return true;
+        if (anyRow<PastEntries>(ctx.rows, DirPrefix{id})) return true;
     } else if (row.nlink > 0 || row.pins > 0) {
         return true;
     }
-    const bool held = holds::heldUntil(ctx, id).has_value();
+    const bool held = holds::heldUntil(ctx, id.value).has_value();
     if (held) PROBE("a hold keeps an inode that has no name and no past");
     return held;
 }
@@ -60,9 +58,14 @@ Result<Inode> load(const ShardConfig& config, const store::Reader& rows, InodeId
     return Inodes::find(rows, {id}, noInode(id));
 }
 
+Result<Inode> loadDirectory(const ShardConfig& config, const store::Reader& rows, InodeId id) {
+    auto row = load(config, rows, id);
+    if (row && !row->directory) return Error(Code::NotDirectory, show(id));
+    return row;
+}
+
 Result<Inode> loadOpenDirectory(const ShardConfig& config, const store::Reader& rows, InodeId id) {
-    TRY(Inode row, load(config, rows, id));
-    if (!row.directory) return Error(Code::NotDirectory, show(id));
+    TRY(Inode row, loadDirectory(config, rows, id));
     if (row.directory->closed) return Error(Code::NotFound, show(id) + " was removed");
     return row;
 }
@@ -115,23 +118,25 @@ std::optional<Attributes> attributesHere(const ShardConfig& config, const store:
     return attributesOf(id, *row);
 }
 
-Result<Inode> fresh(const Context& ctx, InodeId id, InodeType type, u32 mode, u32 uid, u32 gid) {
+Result<Inode> fresh(const Context& ctx, InodeId id, const NewInode& made) {
+    const InodeType type = S_ISDIR(made.mode)   ? InodeType::kDirectory
+                           : S_ISREG(made.mode) ? InodeType::kFile
+                                                : InodeType::kSpecial;
     if (!id.wellFormed() || id.type() != type) return Error(Code::Invalid, "the new inode's id has another type");
     if (!isHere(ctx.config, id)) return notHere(id, ctx.config.shard);
     if (type == InodeType::kDirectory && Inodes::has(ctx.rows, {id})) return Error::exists(id);
     Inode row;
-    row.mode = mode;
-    row.uid = uid;
-    row.gid = gid;
+    row.mode = made.mode;
+    row.uid = made.uid;
+    row.gid = made.gid;
     row.nlink = type == InodeType::kDirectory ? 2 : 1;
     row.atime = row.mtime = row.ctime = row.birth = ctx.stamp();
     return row;
 }
 
-void count(Context& ctx, InodeId id, i32 nlink, i32 pins, Wall ctime, ClientId hold) {
-    const CountLinks message{id, nlink, pins, ctime, hold};
-    if (isHere(ctx.config, id)) countHere(ctx, message);
-    else outbox::send(ctx, id.shard(), message, /*answer_waits=*/nlink != 0);
+void count(Context& ctx, const CountLinks& message) {
+    if (isHere(ctx.config, message.inode)) countHere(ctx, message);
+    else outbox::send(ctx, message.inode.shard(), message, /*answer_waits=*/message.nlink != 0);
 }
 
 void countHere(Context& ctx, const CountLinks& message) {

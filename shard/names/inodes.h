@@ -11,7 +11,9 @@ namespace skua::shard::inodes {
 
 // NotFound; Invalid if it lives in another shard.
 Result<Inode> load(const ShardConfig&, const store::Reader&, InodeId);
-// The same, and it must be a directory (NotDirectory) that is not closed (NotFound).
+// The same, and it must be a directory (NotDirectory).
+Result<Inode> loadDirectory(const ShardConfig&, const store::Reader&, InodeId);
+// The same, and it must not be closed (NotFound).
 Result<Inode> loadOpenDirectory(const ShardConfig&, const store::Reader&, InodeId);
 // Writes it and keeps the totals right: the only way to change an inode's row, but for entries::store.
 void store(Context&, InodeId, const Inode&);
@@ -25,9 +27,13 @@ Attributes attributesOf(InodeId, const Inode&);
 // None where the inode lives elsewhere or is gone.
 std::optional<Attributes> attributesHere(const ShardConfig&, const store::Reader&, InodeId);
 
+struct NewInode {
+    u32 mode = 0; // with the type
+    u32 uid = 0, gid = 0;
+};
 // A new inode's row: times of the entry, nlink 1 (a directory: 2). The id's type must fit. That it is new, useInode() says;
 // of a directory, whose id is the coordinator's, Exists{id} does.
-Result<Inode> fresh(const Context&, InodeId, InodeType, u32 mode, u32 uid, u32 gid);
+Result<Inode> fresh(const Context&, InodeId, const NewInode&);
 
 // A new file or special inode gets the volume and the quota of its directory.
 void placeIn(const store::Reader&, InodeId dir, Inode&);
@@ -37,7 +43,7 @@ bool dropPrivileges(const Context&, Inode&);
 
 // Adds to the counts of an inode that may live elsewhere (then by the outbox: the answer to the client
 // waits for it). ctime 0 leaves it. Inodes that are gone are not counted.
-void count(Context&, InodeId, i32 nlink, i32 pins, Wall ctime, ClientId hold = {});
+void count(Context&, const CountLinks&);
 // Of one that lives here. Lets it die if nothing keeps it.
 void countHere(Context&, const CountLinks&);
 // A link more, on the loaded row: NotPermitted for directories, NotFound without a name, TooManyLinks.

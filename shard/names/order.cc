@@ -3,10 +3,9 @@
 #include <algorithm>
 #include "shard/names/expiry.h"
 
-namespace skua::shard {
+namespace skua::shard::order {
 
-std::vector<order::Name> order::read(const store::Reader& rows, InodeId id, const Directory& dir, const std::string& from,
-                                     std::size_t most) {
+std::vector<Name> read(const store::Reader& rows, InodeId id, const Directory& dir, const std::string& from, std::size_t most) {
     std::vector<Name> names;
     if (dir.entries == 0) return names;
     if (dir.order == Order::kComplete) {
@@ -17,43 +16,33 @@ std::vector<order::Name> order::read(const store::Reader& rows, InodeId id, cons
         Ordered::scan(rows, DirPrefix{id}, take, OrderedKey{id, from});
         return names;
     }
-    Entries::scan(rows, DirPrefix{id}, [&](const EntryKey& at, const Entry& entry) {
+    forEachRow<Entries>(rows, DirPrefix{id}, [&](const EntryKey& at, const Entry& entry) {
         if (std::string key = keyOf(at.name, entry.target); !entry.target.none() && key >= from)
             names.push_back({std::move(key), entry.target});
-        return true;
     });
     std::ranges::sort(names, {}, &Name::key);
     return names;
 }
 
-void order::begin(Context& ctx, InodeId dir) {
-    auto row = Inodes::get(ctx.rows, {dir});
-    if (!row || !row->directory || row->directory->order != Order::kNone) return;
-    row->directory->order = Order::kBuilding;
-    Inodes::put(ctx.rows, {dir}, *row);
-    expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kOrdering, dir.value);
-}
-
-template <>
-void expiry::expire<ExpiryKind::kOrdering>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const InodeId dir{key.id};
+void buildFrom(Context& ctx, const EntryKey& from) {
+    const InodeId dir = from.dir;
     auto row = Inodes::get(ctx.rows, {dir});
     if (!row || !row->directory) return;
-    std::vector<order::Name> names;
+    std::vector<Name> names;
     std::optional<EntryKey> next;
     const auto take = [&](const EntryKey& at, const Entry& entry) {
         if (ctx.bulk++ >= kMostBulk) next = at;
-        else if (!entry.target.none()) names.push_back({order::keyOf(at.name, entry.target), entry.target});
+        else if (!entry.target.none()) names.push_back({keyOf(at.name, entry.target), entry.target});
         return !next;
     };
-    Entries::scan(ctx.rows, DirPrefix{dir}, take, EntryKey{dir, key.extra, key.name});
-    for (const order::Name& name : names) Ordered::put(ctx.rows, {dir, name.key}, {name.target});
+    Entries::scan(ctx.rows, DirPrefix{dir}, take, from);
+    for (const Name& name : names) Ordered::put(ctx.rows, {dir, name.key}, {name.target});
     if (next) {
-        file(ctx, Due::at(ctx.now.age), ExpiryKind::kOrdering, dir.value, next->hash, next->name);
+        expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kOrdering, dir.value, next->hash, next->name);
         return;
     }
     row->directory->order = Order::kComplete;
     Inodes::put(ctx.rows, {dir}, *row);
 }
 
-} // namespace skua::shard
+} // namespace skua::shard::order

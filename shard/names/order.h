@@ -23,7 +23,7 @@ struct Name {
 // The names from `from` on, of a directory that isReadable(). With an index, at most `most`.
 std::vector<Name> read(const store::Reader&, InodeId id, const Directory& dir, const std::string& from, std::size_t most);
 
-// Does nothing if the directory is gone, or has an index.
-void begin(Context&, InodeId dir);
+// Adds a bounded number of entries to the index that is being built, and files the next step.
+void buildFrom(Context&, const EntryKey& from);
 
 } // namespace skua::shard::order

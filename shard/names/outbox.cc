@@ -3,9 +3,7 @@
 #include "core/base/sim_check.h"
 #include "shard/names/expiry.h"
 
-namespace skua::shard {
-
-namespace outbox {
+namespace skua::shard::outbox {
 
 void send(Context& ctx, ShardId to, const OutboxMessage& message, bool answer_waits) {
     SIM_CHECK(to != ctx.config.shard);
@@ -31,13 +29,8 @@ void answerWhenTaken(Context& ctx, const OutboxKey& key, std::string reply) {
 }
 
 void taken(Context& ctx, ShardId to, u64 number) {
-    std::vector<std::pair<OutboxKey, OutboxRow>> gone;
-    Outbox::scan(ctx.rows, ShardKey{to}, [&](const OutboxKey& key, const OutboxRow& row) {
-        if (key.number > number) return false;
-        gone.emplace_back(key, row);
-        return true;
-    });
-    for (auto& [key, row] : gone) {
+    const auto is_taken = [&](const OutboxKey& key) { return key.number <= number; };
+    for (auto& [key, row] : collectRowsWhile<Outbox>(ctx.rows, ShardKey{to}, is_taken)) {
         Outbox::erase(ctx.rows, key);
         if (row.client == ClientId{}) continue;
         expiry::unfile(ctx, row.late, ExpiryKind::kLateAnswer, key.to.value, key.number);
@@ -45,12 +38,7 @@ void taken(Context& ctx, ShardId to, u64 number) {
     }
 }
 
-} // namespace outbox
-
-// The receiver takes its time: the client hears what is done here.
-template <>
-void expiry::expire<ExpiryKind::kLateAnswer>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const OutboxKey at{ShardId{static_cast<u16>(key.id)}, key.extra};
+void answerLate(Context& ctx, const OutboxKey& at) {
     auto row = Outbox::get(ctx.rows, at);
     if (!row || row->client == ClientId{}) return;
     PROBE("a client hears of its change before another shard has counted");
@@ -61,4 +49,4 @@ void expiry::expire<ExpiryKind::kLateAnswer>(Context& ctx, const ExpiryKey& key,
     Outbox::put(ctx.rows, at, *row);
 }
 
-} // namespace skua::shard
+} // namespace skua::shard::outbox

@@ -12,5 +12,7 @@ void send(Context&, ShardId to, const OutboxMessage&, bool answer_waits);
 void answerWhenTaken(Context&, const OutboxKey& key, std::string reply);
 // Removes the rows up to `number`; answers who waited.
 void taken(Context&, ShardId to, u64 number);
+// The receiver takes its time, so the client that waits for this message gets its answer now.
+void answerLate(Context&, const OutboxKey&);
 
 } // namespace skua::shard::outbox

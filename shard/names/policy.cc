@@ -53,6 +53,4 @@ Result<> checkQuotaRoot(InodeId root, u16 shards) {
 
 u64 retentionOf(const Policy& p) { return p.retention == 0 ? kDefaultRetention : p.retention - 1; }
 
-u32 inlineMost(const Policy& p) { return p.inline_most == 0 ? 0 : p.inline_most - 1; }
-
 } // namespace skua::shard

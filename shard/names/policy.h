@@ -16,7 +16,5 @@ Result<> checkPolicy(const Policy&);
 Result<> checkQuotaRoot(InodeId root, u16 shards);
 // In ns; at least 0 (the 30 minutes are age and come on top).
 u64 retentionOf(const Policy&);
-// Bytes that may be inline; 0 is none.
-u32 inlineMost(const Policy&);
 
 } // namespace skua::shard

@@ -6,10 +6,7 @@
 namespace skua::shard {
 
 // Reservation numbers repeat between shards, so the reservation alone does not show that the blocks are this shard's.
-template <>
-Result<> admit(const Reading& r, const AbandonBlocks& op) {
-    return checkIsHere(r.config, op.content);
-}
+Result<> admit(const Reading& r, const AbandonBlocks& op) { return checkIsHere(r.config, op.content); }
 
 template <>
 Result<Done> apply(Context& ctx, const AbandonBlocks& op) {

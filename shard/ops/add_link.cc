@@ -17,7 +17,7 @@ template <>
 Result<Done> act<DropLink>(Context& ctx, TxnId, const DropLink& op) {
     TRY(const Inode row, inodes::load(ctx.config, ctx.rows, op.inode));
     if (row.directory) return Error(Code::NotPermitted, "a directory has one name only");
-    inodes::countHere(ctx, {op.inode, -1, 0, ctx.now.wall, {}});
+    inodes::countHere(ctx, {.inode = op.inode, .nlink = -1, .ctime = ctx.now.wall});
     return Done{};
 }
 

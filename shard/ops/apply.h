@@ -1,7 +1,7 @@
 // One function per operation, one file each in this folder; a missing one is found by the linker.
 //
 //   read<Op>     a query, on a leader that may read
-//   admit<Op>    the leader's check before it proposes, of what is not state: receipts, the level. Most need none
+//   admit        the leader's check before it proposes, of what is not state: receipts, the level. Most have no overload
 //   apply<Op>    a logged request, on every replica. An error changes nothing (the host drops the writes)
 //   act<Action>  a step of the coordinator (ops/step.cc remembers what it answered)
 #pragma once
@@ -21,32 +21,19 @@ template <class Op>
 Result<> admit(const Reading&, const Op&) {
     return Ok{};
 }
-template <>
-Result<> admit<ReserveIds>(const Reading&, const ReserveIds&);
-template <>
-Result<> admit<StageSpans>(const Reading&, const StageSpans&);
-template <>
-Result<> admit<CommitFile>(const Reading&, const CommitFile&);
-template <>
-Result<> admit<SetContent>(const Reading&, const SetContent&);
-template <>
-Result<> admit<EditContent>(const Reading&, const EditContent&);
-template <>
-Result<> admit<FoldContent>(const Reading&, const FoldContent&);
-template <>
-Result<> admit<ReplaceBlock>(const Reading&, const ReplaceBlock&);
-template <>
-Result<> admit<AbandonBlocks>(const Reading&, const AbandonBlocks&);
-template <>
-Result<> admit<SetLock>(const Reading&, const SetLock&);
-template <>
-Result<> admit<RemoveDirHere>(const Reading&, const RemoveDirHere&);
-template <>
-Result<> admit<TakeLease>(const Reading&, const TakeLease&);
-template <>
-Result<> admit<AddPart>(const Reading&, const AddPart&);
-template <>
-Result<> admit<FinishUpload>(const Reading&, const FinishUpload&);
+Result<> admit(const Reading&, const ReserveIds&);
+Result<> admit(const Reading&, const StageSpans&);
+Result<> admit(const Reading&, const CommitFile&);
+Result<> admit(const Reading&, const SetContent&);
+Result<> admit(const Reading&, const EditContent&);
+Result<> admit(const Reading&, const FoldContent&);
+Result<> admit(const Reading&, const ReplaceBlock&);
+Result<> admit(const Reading&, const AbandonBlocks&);
+Result<> admit(const Reading&, const SetLock&);
+Result<> admit(const Reading&, const RemoveDirHere&);
+Result<> admit(const Reading&, const TakeLease&);
+Result<> admit(const Reading&, const AddPart&);
+Result<> admit(const Reading&, const FinishUpload&);
 
 // The reads that other operations run.
 template <>
@@ -94,7 +81,5 @@ Result<LinkHere::Reply> apply<LinkHere>(Context&, const LinkHere&);
 Result<std::string> applyStep(Context&, const Step&);
 // Likewise of the read in a snapshot.
 raft::Answer readSnapshot(const Reading&, const ReadSnapshot&);
-// PurgeNow of a past content.
-Result<> purgeContentNow(Context&, InodeId inode, Wall until); // ops/purge_content.cc
 
 } // namespace skua::shard

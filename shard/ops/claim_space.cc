@@ -6,9 +6,8 @@ namespace skua::shard {
 template <>
 Result<GetClaims::Reply> read(const Reading& r, const GetClaims& op) {
     GetClaims::Reply reply;
-    ClaimRows::scan(r.rows, OnlyKey{}, [&](const ClaimKey& key, const ClaimRow& row) {
+    forEachRow<ClaimRows>(r.rows, OnlyKey{}, [&](const ClaimKey& key, const ClaimRow& row) {
         if (key.client != op.but && row.until > r.now.age) reply.bytes = std::min(reply.bytes + row.bytes, kMaxFileSize);
-        return true;
     });
     return reply;
 }
@@ -16,12 +15,8 @@ Result<GetClaims::Reply> read(const Reading& r, const GetClaims& op) {
 template <>
 Result<Done> apply(Context& ctx, const ClaimSpace& op) {
     if (ctx.client == ClientId{}) return Error(Code::Invalid, "a claim needs a client");
-    std::vector<ClaimKey> ended;
-    ClaimRows::scan(ctx.rows, OnlyKey{}, [&](const ClaimKey& key, const ClaimRow& row) {
-        if (row.until <= ctx.now.age) ended.push_back(key);
-        return true;
-    });
-    for (const ClaimKey& key : ended) ClaimRows::erase(ctx.rows, key);
+    for (const auto& [key, row] : collectRows<ClaimRows>(ctx.rows, OnlyKey{}))
+        if (row.until <= ctx.now.age) ClaimRows::erase(ctx.rows, key);
     if (op.bytes > ClaimRows::get(ctx.rows, {ctx.client}).value_or(ClaimRow{}).bytes) {
         TRY(const auto others, read(ctx.reading(), GetClaims{ctx.client}));
         if (op.bytes > kMaxFileSize || others.bytes + op.bytes > op.free)

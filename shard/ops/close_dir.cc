@@ -1,6 +1,5 @@
 // A closed directory is removed, or about to be: nothing can be made in it, and its own past entry pins it.
 #include "core/base/probe.h"
-#include "shard/content/uploads.h"
 #include "shard/names/holds.h"
 #include "shard/names/inodes.h"
 #include "shard/names/policy.h"
@@ -12,8 +11,7 @@ namespace skua::shard {
 template <>
 Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
     if (op.dir == kRoot) return Error(Code::NotPermitted, "the root stays");
-    TRY(Inode row, inodes::load(ctx.config, ctx.rows, op.dir));
-    if (!row.directory) return Error(Code::NotDirectory, show(op.dir));
+    TRY(Inode row, inodes::loadDirectory(ctx.config, ctx.rows, op.dir));
     if (op.volume && row.volume != op.dir) return Error(Code::Invalid, "this directory is not the top of a volume");
     if (!op.volume && row.volume == op.dir) return Error(Code::NotPermitted, "this is a volume; `skua volume remove` removes it");
     if (row.directory->closed) return Done{}; // this transaction's: it holds the only name
@@ -24,9 +22,9 @@ Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
         return Error(Code::NotEmpty, "a program on a mount is writing a new file in this directory");
     if (op.if_unused && Described{{}, row.xattrs}.xattr(op.if_unused->name) != op.if_unused->value.value)
         return Error(Code::NotEmpty, "another client has changed this directory");
-    if (op.if_unused && uploads::anyIn(ctx.rows, op.dir)) return Error(Code::NotEmpty, "this directory has unfinished uploads");
-    bool locked = false;
-    Entries::scan(ctx.rows, DirPrefix{op.dir}, [&](const EntryKey&, const Entry&) { return !(locked = true); });
+    if (op.if_unused && anyRow<DirUploads>(ctx.rows, DirPrefix{op.dir}))
+        return Error(Code::NotEmpty, "this directory has unfinished uploads");
+    const bool locked = anyRow<Entries>(ctx.rows, DirPrefix{op.dir});
     if (locked) PROBE("an empty directory has a locked name");
     if (locked) return Code::Locked;
     row.directory->closed = true;
@@ -38,8 +36,7 @@ Result<Done> act<CloseDir>(Context& ctx, TxnId, const CloseDir& op) {
 
 template <>
 Result<Done> act<OpenDir>(Context& ctx, TxnId, const OpenDir& op) {
-    TRY(Inode row, inodes::load(ctx.config, ctx.rows, op.dir));
-    if (!row.directory) return Error(Code::NotDirectory, show(op.dir));
+    TRY(Inode row, inodes::loadDirectory(ctx.config, ctx.rows, op.dir));
     if (!op.parent.isDirectory() || !op.parent.wellFormed()) return Error(Code::Invalid, "the parent is no directory");
     row.directory->closed = false;
     row.directory->parent = op.parent;

@@ -1,6 +1,7 @@
 // CommitBatch, EndLeases: the operations that a client has decided under its leases become one log entry
 // (shard/sharing/leases.h).
 #include <set>
+#include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 #include "shard/sharing/leases.h"
@@ -84,7 +85,12 @@ Result<Done> apply(Context& ctx, const CommitBatch& op) {
 
 template <>
 Result<Done> apply(Context& ctx, const EndLeases& op) {
-    leases::end(ctx, op.session);
+    const auto session = LeaseSessions::get(ctx.rows, {op.session});
+    if (!session) return Done{};
+    const bool allowed = ctx.own ? session->until <= ctx.now.age : session->client == ctx.client;
+    if (!allowed) return Done{};
+    expiry::unfile(ctx, session->filed, ExpiryKind::kLeaseSession, op.session);
+    LeaseSessions::erase(ctx.rows, {op.session});
     return Done{};
 }
 

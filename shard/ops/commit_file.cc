@@ -9,15 +9,12 @@
 
 namespace skua::shard {
 
-template <>
-Result<> admit(const Reading& r, const CommitFile& op) {
-    return contents::checkProofs(r, op.content.spans);
-}
+Result<> admit(const Reading& r, const CommitFile& op) { return contents::checkProofs(r, op.content.spans); }
 
 template <>
 Result<CommitFile::Reply> apply(Context& ctx, const CommitFile& op) {
     TRY_OK(inodes::checkXattrs(op.xattrs));
-    TRY(Inode inode, inodes::fresh(ctx, op.inode, InodeType::kFile, S_IFREG | (op.mode & 07777), op.uid, op.gid));
+    TRY(Inode inode, inodes::fresh(ctx, op.inode, {.mode = S_IFREG | (op.mode & 07777), .uid = op.uid, .gid = op.gid}));
     TRY_OK(reservations::useInode(ctx, op.reservation, op.inode));
     TRY_OK(contents::make(ctx, op.reservation, op.content, inode));
     if (op.atime != Wall{}) inode.atime = op.atime;

@@ -8,7 +8,7 @@ namespace skua::shard {
 template <>
 Result<CreateDir::Reply> act<CreateDir>(Context& ctx, TxnId, const CreateDir& op) {
     if (!op.parent.isDirectory() || !op.parent.wellFormed()) return Error(Code::Invalid, "the parent is no directory");
-    TRY(Inode row, inodes::fresh(ctx, op.dir, InodeType::kDirectory, S_IFDIR | (op.mode & 07777), op.uid, op.gid));
+    TRY(Inode row, inodes::fresh(ctx, op.dir, {.mode = S_IFDIR | (op.mode & 07777), .uid = op.uid, .gid = op.gid}));
     TRY_OK(inodes::makeDirectory(row, op.parent, op.traits));
     row.volume = op.volume;
     row.directory->own = op.own;

@@ -6,7 +6,6 @@
 
 namespace skua::shard {
 
-template <>
 Result<> admit(const Reading& r, const EditContent& op) {
     return contents::checkProofs(r, op.spans, op.cuts ? kMostSpansPerEdit : kMaxSpansPerCommit);
 }

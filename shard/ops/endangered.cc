@@ -1,7 +1,6 @@
 // Endangered: which contents miss blocks, or have several in one failure domain. The on-service rows name the candidates, so
 // contents on other disks are not looked at.
 #include <algorithm>
-#include "shard/content/contents.h"
 #include "shard/content/uploads.h"
 #include "shard/ops/apply.h"
 #include "shard/repair/candidates.h"
@@ -29,35 +28,27 @@ Result<Endangered::Reply> read(const Reading& r, const Endangered& op) {
         searched.insert(r.crowding->suspects().begin(), r.crowding->suspects().end());
     }
 
-    const Candidates next = contentsOn(r.rows, searched, op.content, kMostCandidates);
     Endangered::Reply reply;
     std::size_t spans = 0;
-    for (const ContentId content : next.contents) {
-        EndangeredContent found{content};
-        bool whole = true;
-        SpanRows::scan(
-            r.rows, ContentPrefix{content},
-            [&](const SpanKey& key, const SpanRecord& span) {
-                if (spans++ == kMostSpans) {
-                    reply.content = content;
-                    reply.offset = key.offset;
-                    whole = false;
-                    return false;
-                }
-                if (span.repeats) return true;
-                const auto n = std::count_if(span.blocks.begin(), span.blocks.end(), missing);
-                found.spans += n > 0 || crowded(span);
-                found.unreadable += n > span.geometry.parity;
-                return true;
-            },
-            SpanKey{content, content == op.content ? op.offset : 0});
-        // What is still being written is no file yet.
-        if (found.spans > 0 && !Staged::has(r.rows, {content}) && !uploads::isUnfinished(r.rows, content))
-            reply.contents.push_back(found);
-        if (!whole) return reply;
+    const auto look = [&](const SpanKey& key, const SpanRecord& span) {
+        if (spans++ == kMostSpans) return false;
+        const auto n = std::ranges::count_if(span.blocks, missing);
+        if (span.repeats || (n == 0 && !crowded(span))) return true;
+        if (reply.contents.empty() || reply.contents.back().content != key.content) reply.contents.push_back({key.content});
+        reply.contents.back().spans++;
+        reply.contents.back().unreadable += n > span.geometry.parity;
+        return true;
+    };
+    const std::optional<SpanKey> next = walkSpansOn(r.rows, searched, {op.content, op.offset}, kMostCandidates, look);
+    // What is still being written is no file yet.
+    std::erase_if(reply.contents, [&](const EndangeredContent& found) {
+        return Staged::has(r.rows, {found.content}) || uploads::isUnfinished(r.rows, found.content);
+    });
+    reply.end = !next;
+    if (next) {
+        reply.content = next->content;
+        reply.offset = next->offset;
     }
-    if (next.more_after) reply.content = {next.more_after->value + 1};
-    else reply.end = true;
     return reply;
 }
 

@@ -10,17 +10,12 @@ Result<GetPatched::Reply> read(const Reading& r, const GetPatched& op) {
     TRY_OK(raft::levelAllows(r.now, levelFor(Feature::kEdits)));
     TRY_OK(checkIsHere(r.config, op.content));
     GetPatched::Reply reply;
-    Windows::scan(r.rows, ContentPrefix{op.content}, [&](const WindowKey& key, const WindowRow& row) {
+    for (const auto& [key, row] : collectRows<Windows>(r.rows, ContentPrefix{op.content}))
         reply.windows.push_back({key.window * kPatchWindow, row.pages});
-        return true;
-    });
     return reply;
 }
 
-template <>
-Result<> admit(const Reading& r, const FoldContent& op) {
-    return contents::checkProofs(r, op.spans, kMostSpansPerEdit);
-}
+Result<> admit(const Reading& r, const FoldContent& op) { return contents::checkProofs(r, op.spans, kMostSpansPerEdit); }
 
 template <>
 Result<Done> apply(Context& ctx, const FoldContent& op) {

@@ -5,8 +5,7 @@ namespace skua::shard {
 
 template <>
 Result<GetPolicy::Reply> read<GetPolicy>(const Reading& r, const GetPolicy& op) {
-    TRY(const Inode row, inodes::load(r.config, r.rows, op.dir));
-    if (!row.directory) return Error(Code::NotDirectory, show(op.dir));
+    TRY(const Inode row, inodes::loadDirectory(r.config, r.rows, op.dir));
     return GetPolicy::Reply{row.directory->own, row.directory->resolved,
                             r.disks && r.disks->metadataIsTight() && r.now.has(Feature::kQuotas)};
 }

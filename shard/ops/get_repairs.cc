@@ -8,14 +8,7 @@ template <>
 Result<GetRepairs::Reply> read(const Reading& r, const GetRepairs& op) {
     if (op.disks.size() > 4'096) return Error(Code::TooLarge, "at most 4096 disks can be asked about at once");
     GetRepairs::Reply reply;
-    for (const BlockServiceId disk : op.disks) {
-        u8 referred = 0;
-        OnServices::scan(r.rows, ServicePrefix{disk}, [&](const OnServiceKey&, const OnService&) {
-            referred = 1;
-            return false;
-        });
-        reply.referred.push_back(referred);
-    }
+    for (const BlockServiceId disk : op.disks) reply.referred.push_back(anyRow<OnServices>(r.rows, ServicePrefix{disk}));
     return reply;
 }
 

@@ -1,6 +1,7 @@
 // ListKeys and OrderDirectory: a depth-first walk in the order of shard/names/order.h, with bounded work.
 #include <algorithm>
 #include <unordered_map>
+#include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
 #include "shard/names/order.h"
 #include "shard/ops/apply.h"
@@ -117,7 +118,11 @@ Result<ListKeys::Reply> read(const Reading& r, const ListKeys& op) {
 
 template <>
 Result<Done> apply(Context& ctx, const OrderDirectory& op) {
-    order::begin(ctx, op.directory);
+    auto row = Inodes::get(ctx.rows, {op.directory});
+    if (!row || !row->directory || row->directory->order != Order::kNone) return Done{};
+    row->directory->order = Order::kBuilding;
+    Inodes::put(ctx.rows, {op.directory}, *row);
+    expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kOrdering, op.directory.value);
     return Done{};
 }
 

@@ -15,8 +15,7 @@ Result<LockEntry::Reply> act<LockEntry>(Context& ctx, TxnId txn, const LockEntry
     TRY_OK(entries::checkUnlocked(row, txn));
     Entry entry = row.value_or(Entry{});
     if (op.absent && !entry.target.none()) return Error::exists(entry.target);
-    if (!op.absent && !op.expected.none() && entry.target != op.expected)
-        return Error(Code::NotFound, "name " + op.name.substr(0, 120));
+    if (!op.absent && !op.expected.none() && entry.target != op.expected) return entries::nameError(Code::NotFound, op.name);
     entry.lock = txn;
     Entries::put(ctx.rows, key, entry);
     return LockEntry::Reply{entry.target, dir.row.directory->resolved, dir.row.volume};

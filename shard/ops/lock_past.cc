@@ -2,7 +2,6 @@
 #include "core/base/probe.h"
 #include "core/data/names.h"
 #include "shard/names/entries.h"
-#include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
 
@@ -19,7 +18,7 @@ Result<Done> act<LockPast>(Context& ctx, TxnId txn, const LockPast& op) {
     if (row.lock != TxnId{}) return Code::Locked;
     if (!op.expected.none() && row.target != op.expected)
         return Error(Code::NotFound, "that version of " + op.name.substr(0, 120) + " named something else");
-    expiry::unfile(ctx, row.filed, ExpiryKind::kPastEntry, op.dir.value, op.until.value, op.name);
+    entries::unfilePast(ctx, key, row);
     row.lock = txn;
     PastEntries::put(ctx.rows, key, row);
     return Done{};
@@ -32,8 +31,7 @@ Result<Done> act<UnlockPast>(Context& ctx, TxnId txn, const UnlockPast& op) {
     auto row = PastEntries::get(ctx.rows, key);
     if (!row || row->lock != txn) return Done{};
     row->lock = TxnId{};
-    row->filed = expiry::file(ctx, Due::at(row->purge), ExpiryKind::kPastEntry, op.dir.value, op.until.value, op.name);
-    PastEntries::put(ctx.rows, key, *row);
+    entries::filePast(ctx, key, *row, Due::at(row->purge));
     return Done{};
 }
 

@@ -17,7 +17,7 @@ Result<MakeDirHere::Reply> apply<MakeDirHere>(Context& ctx, const MakeDirHere& o
     TRY(auto dir, entries::open(ctx, op.dir));
     TRY_OK(entries::add(ctx, dir, op.name, op.inode));
     entries::store(ctx, dir);
-    TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kDirectory, S_IFDIR | (op.mode & 07777), op.uid, op.gid));
+    TRY(Inode row, inodes::fresh(ctx, op.inode, {.mode = S_IFDIR | (op.mode & 07777), .uid = op.uid, .gid = op.gid}));
     TRY_OK(inodes::makeDirectory(row, op.dir, op.traits));
     row.volume = dir.row.volume;
     row.directory->resolved = inherit(dir.row.directory->resolved, ctx.config.policy);
@@ -33,9 +33,9 @@ namespace {
 Result<InodeId> directoryNamed(const ShardConfig& config, const store::Reader& rows, const RemoveDirHere& op) {
     TRY_OK(inodes::loadOpenDirectory(config, rows, op.dir));
     const auto there = entries::visible(rows, op.dir, op.name);
-    if (!there) return Error(Code::NotFound, "name " + op.name.substr(0, 120));
+    if (!there) return entries::nameError(Code::NotFound, op.name);
     TRY_OK(entries::checkUnlocked(there));
-    if (!there->target.isDirectory()) return Error(Code::NotDirectory, "name " + op.name.substr(0, 120));
+    if (!there->target.isDirectory()) return entries::nameError(Code::NotDirectory, op.name);
     if (!isHere(config, there->target))
         return Error(Code::NotSupported, "the directory is in another shard; ask the coordinator");
     return there->target;
@@ -44,8 +44,7 @@ Result<InodeId> directoryNamed(const ShardConfig& config, const store::Reader& r
 } // namespace
 
 // Nothing goes into the log for a directory that the coordinator has to remove.
-template <>
-Result<> admit<RemoveDirHere>(const Reading& r, const RemoveDirHere& op) {
+Result<> admit(const Reading& r, const RemoveDirHere& op) {
     const auto found = directoryNamed(r.config, r.rows, op);
     if (found.code() == Code::NotSupported) return found.error();
     return Ok{};
@@ -56,7 +55,7 @@ Result<RemoveDirHere::Reply> apply<RemoveDirHere>(Context& ctx, const RemoveDirH
     TRY(const InodeId removed, directoryNamed(ctx.config, ctx.rows, op));
     TRY_OK(act<CloseDir>(ctx, TxnId{}, CloseDir{removed, false, op.if_unused}));
     TRY(auto dir, entries::open(ctx, op.dir));
-    TRY_OK(entries::remove(ctx, dir, op.name, /*past=*/true, {}, {}, op.remover));
+    TRY_OK(entries::remove(ctx, dir, op.name, {.keep_past = true, .remover = &op.remover}));
     entries::store(ctx, dir);
     return RemoveDirHere::Reply{removed};
 }

@@ -13,7 +13,7 @@ Result<MakeNode::Reply> apply<MakeNode>(Context& ctx, const MakeNode& op) {
         return Error(Code::Invalid, "a node is a fifo, a socket or a device");
     TRY_OK(reservations::useInode(ctx, op.reservation, op.inode));
     TRY_OK(entries::add(ctx, op.dir, op.name, op.inode));
-    TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kSpecial, type | (op.mode & 07777), op.uid, op.gid));
+    TRY(Inode row, inodes::fresh(ctx, op.inode, {.mode = type | (op.mode & 07777), .uid = op.uid, .gid = op.gid}));
     row.device = op.device;
     inodes::placeIn(ctx.rows, op.dir, row);
     inodes::add(ctx, op.inode, row);

@@ -36,13 +36,7 @@ Result<Open::Reply> read(const Reading& r, const OpenPast& op) {
     TRY(Inode inode, inodes::load(r.config, r.rows, op.inode));
     auto past = PastContentRows::get(r.rows, {op.inode, wire::Newest::of(op.until)});
     if (!past) return Error(Code::NotFound, "that version is no longer kept");
-    inode.content = past->content;
-    inode.generation = past->generation;
-    inode.size = past->size;
-    inode.stored = past->stored;
-    inode.mtime = past->mtime;
-    inode.inline_bytes = std::move(past->inline_bytes);
-    inode.apart = past->apart;
+    contents::showPast(inode, std::move(*past));
     return openContent(r, op.inode, inode, std::nullopt);
 }
 

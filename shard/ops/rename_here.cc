@@ -18,8 +18,7 @@ Result<RenameHere::Reply> apply<RenameHere>(Context& ctx, const RenameHere& op) 
     TRY(auto to, entries::open(ctx, op.to_dir));
 
     const auto source = entries::visible(ctx.rows, op.from_dir, op.from_name);
-    if (!source || (!op.moved.none() && source->target != op.moved))
-        return Error(Code::NotFound, "name " + op.from_name.substr(0, 120));
+    if (!source || (!op.moved.none() && source->target != op.moved)) return entries::nameError(Code::NotFound, op.from_name);
     TRY_OK(entries::checkUnlocked(source));
     TRY_OK(entries::checkUnlocked(Entries::get(ctx.rows, entries::keyOf(op.to_dir, op.to_name))));
     TRY_OK(checkSameVolume(from.row.volume, to.row.volume));
@@ -33,15 +32,15 @@ Result<RenameHere::Reply> apply<RenameHere>(Context& ctx, const RenameHere& op) 
         if (op.no_replace) return Error::exists(there->target);
         if (there->target == moved) return reply; // POSIX: two names of one inode both stay
         if (there->target.isDirectory()) return Error(Code::NotSupported, "a directory would be replaced; ask the coordinator");
-        if (moved.isDirectory()) return Error(Code::NotDirectory, "name " + op.to_name.substr(0, 120));
+        if (moved.isDirectory()) return entries::nameError(Code::NotDirectory, op.to_name);
         reply.replaced = there->target;
     }
     auto& target_dir = same_dir ? from : to;
-    TRY_OK(entries::remove(ctx, from, op.from_name, /*past=*/false));
-    TRY_OK(entries::set(ctx, target_dir, op.to_name, moved, /*past=*/true, op.hold ? ctx.client : ClientId{}));
+    TRY_OK(entries::remove(ctx, from, op.from_name, {.keep_past = false}));
+    TRY_OK(entries::set(ctx, target_dir, op.to_name, moved, {.keep_past = true, .open_by = op.hold ? ctx.client : ClientId{}}));
     entries::store(ctx, from);
     if (!same_dir) entries::store(ctx, to);
-    if (isHere(ctx.config, moved)) inodes::count(ctx, moved, 0, 0, ctx.stamp()); // as SetEntry does
+    if (isHere(ctx.config, moved)) inodes::count(ctx, {.inode = moved, .ctime = ctx.stamp()}); // as SetEntry does
     return reply;
 }
 

@@ -5,7 +5,6 @@
 
 namespace skua::shard {
 
-template <>
 Result<> admit(const Reading& r, const ReplaceBlock& op) {
     if (!r.server) return Error(Code::Denied, "only servers repair");
     const auto span = SpanRows::get(r.rows, {op.content, op.offset});

@@ -4,10 +4,7 @@
 
 namespace skua::shard {
 
-template <>
-Result<> admit(const Reading& r, const ReserveIds&) {
-    return reservations::admitMore(r);
-}
+Result<> admit(const Reading& r, const ReserveIds&) { return reservations::admitMore(r); }
 
 template <>
 Result<ReserveIds::Reply> apply(Context& ctx, const ReserveIds& op) {

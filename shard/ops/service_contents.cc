@@ -6,20 +6,10 @@ namespace skua::shard {
 
 template <>
 Result<ServiceContents::Reply> read(const Reading& r, const ServiceContents& op) {
-    const std::size_t limit = std::clamp(op.limit, 1u, 4'096u);
+    const Page<OnServices> page{.from = OnServiceKey{op.service, {op.after.value + 1}}, .most = std::clamp(op.limit, 1u, 4'096u)};
     ServiceContents::Reply reply;
-    reply.end = true;
-    OnServices::scan(
-        r.rows, ServicePrefix{op.service},
-        [&](const OnServiceKey& key, const OnService&) {
-            if (reply.contents.size() == limit) {
-                reply.end = false;
-                return false;
-            }
-            reply.contents.push_back(key.content);
-            return true;
-        },
-        OnServiceKey{op.service, {op.after.value + 1}});
+    const auto take = [&](const OnServiceKey& key, const OnService&) { reply.contents.push_back(key.content); };
+    reply.end = !visitPage(r.rows, ServicePrefix{op.service}, page, take);
     return reply;
 }
 

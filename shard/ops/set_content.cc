@@ -6,10 +6,7 @@
 
 namespace skua::shard {
 
-template <>
-Result<> admit(const Reading& r, const SetContent& op) {
-    return contents::checkProofs(r, op.content.spans);
-}
+Result<> admit(const Reading& r, const SetContent& op) { return contents::checkProofs(r, op.content.spans); }
 
 template <>
 Result<SetContent::Reply> apply(Context& ctx, const SetContent& op) {

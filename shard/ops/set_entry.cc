@@ -19,10 +19,10 @@ Result<Done> act<SetEntry>(Context& ctx, TxnId txn, const SetEntry& op) {
         Entries::put(ctx.rows, key, *there);
         return Done{};
     }
-    TRY_OK(entries::set(ctx, dir, op.name, op.target, op.past, {}, txn));
+    TRY_OK(entries::set(ctx, dir, op.name, op.target, {.keep_past = op.past, .txn = txn}));
     entries::store(ctx, dir);
     // At once or not at all: a change time that moves a moment later makes tar say "file changed as we read it".
-    if (isHere(ctx.config, op.target)) inodes::count(ctx, op.target, 0, 0, ctx.now.wall);
+    if (isHere(ctx.config, op.target)) inodes::count(ctx, {.inode = op.target, .ctime = ctx.now.wall});
     return Done{};
 }
 
@@ -39,7 +39,7 @@ Result<Done> act<RemoveEntry>(Context& ctx, TxnId txn, const RemoveEntry& op) {
         Entries::erase(ctx.rows, key);
         return Done{};
     }
-    TRY_OK(entries::remove(ctx, dir, op.name, op.past, {}, txn, op.remover));
+    TRY_OK(entries::remove(ctx, dir, op.name, {.keep_past = op.past, .txn = txn, .remover = &op.remover}));
     entries::store(ctx, dir);
     return Done{};
 }

@@ -4,10 +4,7 @@
 
 namespace skua::shard {
 
-template <>
-Result<> admit(const Reading& r, const SetLock& op) {
-    return locks::admit(r, op);
-}
+Result<> admit(const Reading& r, const SetLock& op) { return locks::admit(r, op); }
 
 template <>
 Result<SetLock::Reply> apply(Context& ctx, const SetLock& op) {

@@ -14,13 +14,9 @@ void raiseWatermark(Context& ctx, TxnId to) {
     const WatermarkRow row = Watermark::get(ctx.rows, {}).value_or(WatermarkRow{});
     if (to <= row.txn) return;
     Watermark::put(ctx.rows, {}, {to});
-    std::vector<StepKey> old;
-    StepAnswers::scan(ctx.rows, OnlyKey{}, [&](const StepKey& key, const StepAnswer&) {
-        if (key.txn >= to) return false;
-        old.push_back(key);
-        return old.size() < kForgetAtOnce;
-    });
-    for (const StepKey& key : old) StepAnswers::erase(ctx.rows, key);
+    const auto finished = [&](const StepKey& key) { return key.txn < to; };
+    for (const auto& [key, _] : collectRowsWhile<StepAnswers>(ctx.rows, OnlyKey{}, finished, {.most = kForgetAtOnce}))
+        StepAnswers::erase(ctx.rows, key);
 }
 
 template <class Action>
@@ -47,7 +43,7 @@ Result<std::string> applyStep(Context& ctx, const Step& op) {
 
     // On its own, so that a refused step changes nothing while its answer stays.
     store::Transaction writes(static_cast<const store::Reader&>(ctx.rows));
-    Context inner{writes, ctx.now, ctx.client, ctx.request, ctx.server, ctx.own, ctx.config, ctx.keys, ctx.late, {}, {}};
+    Context inner{writes, ctx.now, ctx.client, ctx.request, ctx.server, ctx.own, ctx.config, ctx.keys, ctx.late};
     const auto act = [&](const auto& action) { return run(inner, op.txn, action); };
     const Result<> allowed = guard(ctx.rows, op);
     Result<std::string> reply = allowed ? std::visit(act, op.action) : allowed.error();

@@ -13,7 +13,7 @@ Result<Symlink::Reply> apply<Symlink>(Context& ctx, const Symlink& op) {
     if (op.target.size() > kMaxTarget) return Error(Code::NameTooLong, "a symlink's target has at most 4095 bytes");
     TRY_OK(reservations::useInode(ctx, op.reservation, op.inode));
     TRY_OK(entries::add(ctx, op.dir, op.name, op.inode));
-    TRY(Inode row, inodes::fresh(ctx, op.inode, InodeType::kSpecial, S_IFLNK | 0777, op.uid, op.gid));
+    TRY(Inode row, inodes::fresh(ctx, op.inode, {.mode = S_IFLNK | 0777, .uid = op.uid, .gid = op.gid}));
     row.target = op.target;
     row.size = op.target.size();
     inodes::placeIn(ctx.rows, op.dir, row);

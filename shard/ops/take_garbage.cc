@@ -12,10 +12,7 @@ Result<FindGarbage::Reply> read(const Reading& r, const FindGarbage& op) {
     FindGarbage::Reply reply;
     if (raft::Restored::has(r.rows, {})) return reply;
     for (const BlockServiceId disk : op.disks)
-        Garbage::scan(r.rows, ServicePrefix{disk}, [&](const GarbageKey&, const Nothing&) {
-            reply.disks.push_back(disk);
-            return false;
-        });
+        if (anyRow<Garbage>(r.rows, ServicePrefix{disk})) reply.disks.push_back(disk);
     return reply;
 }
 
@@ -24,10 +21,8 @@ Result<TakeGarbage::Reply> read(const Reading& r, const TakeGarbage& op) {
     const std::size_t limit = std::clamp(op.limit, 1u, contents::kMostGarbage);
     TakeGarbage::Reply reply;
     if (raft::Restored::has(r.rows, {})) return reply; // files may have been brought back since the backup
-    Garbage::scan(r.rows, ServicePrefix{op.service}, [&](const GarbageKey& key, const Nothing&) {
+    for (const auto& [key, _] : collectRows<Garbage>(r.rows, ServicePrefix{op.service}, {.most = limit}))
         reply.blocks.push_back(key.block);
-        return reply.blocks.size() < limit;
-    });
     return reply;
 }
 

@@ -29,8 +29,7 @@ Result<Inode> leasable(const Reading& r, const TakeLease& op) {
 
 } // namespace
 
-template <>
-Result<> admit<TakeLease>(const Reading& r, const TakeLease& op) {
+Result<> admit(const Reading& r, const TakeLease& op) {
     TRY_OK(leasable(r, op));
     return Ok{};
 }

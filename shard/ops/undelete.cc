@@ -22,7 +22,7 @@ Result<Undelete::Reply> apply<Undelete>(Context& ctx, const Undelete& op) {
         row->quota = quotas::rootOf(dir.row);
         inodes::store(ctx, past.target, *row);
     }
-    inodes::count(ctx, past.target, 1, -1, ctx.now.wall);
+    inodes::count(ctx, {.inode = past.target, .nlink = 1, .pins = -1, .ctime = ctx.now.wall});
     return Undelete::Reply{past.target};
 }
 

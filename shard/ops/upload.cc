@@ -13,10 +13,7 @@ Result<BeginUpload::Reply> apply(Context& ctx, const BeginUpload& op) {
     return BeginUpload::Reply{std::move(name)};
 }
 
-template <>
-Result<> admit(const Reading& r, const AddPart& op) {
-    return contents::checkProofs(r, op.spans, kMostSpansInPart);
-}
+Result<> admit(const Reading& r, const AddPart& op) { return contents::checkProofs(r, op.spans, kMostSpansInPart); }
 
 template <>
 Result<Done> apply(Context& ctx, const AddPart& op) {
@@ -25,7 +22,6 @@ Result<Done> apply(Context& ctx, const AddPart& op) {
 }
 
 // A part may have waited for days, or come back with a backup. If it is lost, it must not replace a good file.
-template <>
 Result<> admit(const Reading& r, const FinishUpload& op) {
     const auto upload = uploads::load(r, op.upload);
     if (!upload || upload->state == UploadState::kFinished || !r.disks || r.disks->changes() == 0) return Ok{};
@@ -57,12 +53,9 @@ Result<GetUpload::Reply> read(const Reading& r, const GetUpload& op) {
     TRY(UploadRow row, uploads::load(r, op.upload));
     GetUpload::Reply reply{row.state, row.dir, row.uid, std::move(row.xattrs), {}, false};
     if (op.limit == 0 || op.after >= kMostParts) return reply;
-    const auto take = [&](const PartKey&, const Part& part) {
-        reply.more = reply.parts.size() == std::min(op.limit, kMostPartsAtOnce);
-        if (!reply.more) reply.parts.push_back(part);
-        return !reply.more;
-    };
-    Parts::scan(r.rows, ContentPrefix{op.upload.content}, take, PartKey{op.upload.content, op.after + 1});
+    const Page<Parts> page{.from = PartKey{op.upload.content, op.after + 1}, .most = std::min(op.limit, kMostPartsAtOnce)};
+    const auto take = [&](const PartKey&, const Part& part) { reply.parts.push_back(part); };
+    reply.more = visitPage(r.rows, ContentPrefix{op.upload.content}, page, take);
     return reply;
 }
 

@@ -5,22 +5,16 @@
 
 namespace skua::shard {
 
-namespace {
-constexpr std::size_t kMostVersions = 1024;
-}
-
 // Of a removed directory too: its past can still be looked at.
 template <>
 Result<Versions::Reply> read<Versions>(const Reading& r, const Versions& op) {
+    constexpr std::size_t kMostVersions = 1024;
     TRY_OK(checkName(op.name));
-    TRY(const Inode dir, inodes::load(r.config, r.rows, op.dir));
-    if (!dir.directory) return Error(Code::NotDirectory, show(op.dir));
+    TRY_OK(inodes::loadDirectory(r.config, r.rows, op.dir));
     Versions::Reply reply;
     const PastNamePrefix name{op.dir, hashOfName(op.name), op.name};
-    PastEntries::scan(r.rows, name, [&](const PastEntryKey& key, const PastEntryRow& row) {
+    for (const auto& [key, row] : collectRows<PastEntries>(r.rows, name, {.most = kMostVersions}))
         reply.entries.push_back(entries::show(r.config, r.rows, key, row));
-        return reply.entries.size() < kMostVersions;
-    });
     return reply;
 }
 

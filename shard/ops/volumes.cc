@@ -15,15 +15,10 @@ Result<GetWriteKey::Reply> read(const Reading& r, const GetWriteKey& op) {
 
 template <>
 Result<GetVolumes::Reply> read(const Reading& r, const GetVolumes& op) {
-    const u32 limit = std::clamp(op.limit, 1u, kVolumesAtOnce);
-    GetVolumes::Reply reply{{}, true};
-    const auto add = [&](const VolumeKey& key, const TotalsRow& totals) {
-        if (key.volume == op.after) return true;
-        reply.end = reply.volumes.size() < limit;
-        if (reply.end) reply.volumes.push_back({key.volume, totals});
-        return reply.end;
-    };
-    TotalsOfVolumes::scan(r.rows, TotalsOfVolumes::All{}, add, VolumeKey{op.after});
+    const Page<TotalsOfVolumes> page{.after = VolumeKey{op.after}, .most = std::clamp(op.limit, 1u, kVolumesAtOnce)};
+    GetVolumes::Reply reply;
+    const auto take = [&](const VolumeKey& key, const TotalsRow& totals) { reply.volumes.push_back({key.volume, totals}); };
+    reply.end = !visitPage(r.rows, TotalsOfVolumes::All{}, page, take);
     return reply;
 }
 

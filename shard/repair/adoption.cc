@@ -56,12 +56,11 @@ public:
 
         std::set<Fingerprint> used;
         std::vector<std::pair<int, u64>> needy; // how many more blocks the span can lose, and its offset
-        SpanRows::scan(r_.rows, ContentPrefix{content}, [&](const SpanKey&, const SpanRecord& span) {
-            if (span.repeats) return true;
+        forEachRow<SpanRows>(r_.rows, ContentPrefix{content}, [&](const SpanKey&, const SpanRecord& span) {
+            if (span.repeats) return;
             for (const BlockRef& block : span.blocks)
                 if (spare.contains(fingerprintOf(span, block))) used.insert(fingerprintOf(span, block));
             if (placeIn(span, spare)) needy.emplace_back(margin(span), span.offset);
-            return true;
         });
         std::ranges::sort(needy);
         for (const auto& [_, offset] : needy) {

@@ -1,31 +1,24 @@
 // Contents that have blocks on some disks, by the on-service rows: what is not on them is not looked at.
 #pragma once
 
+#include <functional>
 #include <set>
 #include "shard/context.h"
 
 namespace skua::shard {
 
-struct Candidates {
-    std::set<ContentId> contents;
-    std::optional<ContentId> more_after; // a service has more, behind this one
-};
-
-// The next contents from `from` on that have blocks on these services (0: blocks that are owed or bad). Reads about
-// `most_rows`, shared by the services; complete up to `more_after`.
-Candidates contentsOn(const store::Reader& rows, const std::set<BlockServiceId>& services, ContentId from, std::size_t most_rows);
+// Visits the spans from `from` on of the contents that have blocks on these services (0: blocks that are owed or bad). It reads
+// about `most_rows` on-service rows, shared by the services. Returns where to continue, which is the span itself if `visit`
+// has returned false for it. None: it has reached the end.
+std::optional<SpanKey> walkSpansOn(const store::Reader& rows, const std::set<BlockServiceId>& services, SpanKey from,
+                                   std::size_t most_rows, const std::function<bool(const SpanKey&, const SpanRecord&)>& visit);
 
 // The first service from number `from` on that one of the table's keys begins with.
 template <class Table>
 std::optional<BlockServiceId> nextServiceIn(const store::Reader& rows, u64 from) {
-    std::optional<BlockServiceId> found;
-    if (from > ~u32{0}) return found;
-    const auto first = [&](const typename Table::Key& key, const typename Table::Row&) {
-        found = key.service;
-        return false;
-    };
-    Table::scan(rows, typename Table::All{}, first, typename Table::Key{{static_cast<u32>(from)}, {}});
-    return found;
+    if (from > ~u32{0}) return std::nullopt;
+    const auto first = firstKeyIn<Table>(rows, typename Table::All{}, typename Table::Key{{static_cast<u32>(from)}, {}});
+    return first ? std::optional(first->service) : std::nullopt;
 }
 
 // The services that the table's keys begin with, among 0 and those that are not Standing::kThere. It takes one step for each run

@@ -125,8 +125,7 @@ void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now
     crowding_.surveyBegins(services_);
     surveying_ = true;
     began_ = now;
-    content_ = {};
-    offset_ = 0;
+    cursor_ = {};
     found_ = {};
 }
 
@@ -148,27 +147,13 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
         beginSurvey(rows, disks, now);
     }
     std::size_t spans = 0;
-    const Candidates next = services_.empty() ? Candidates{} : contentsOn(rows, services_, content_, step_);
-    for (const ContentId content : next.contents) {
-        bool whole = true;
-        SpanRows::scan(
-            rows, ContentPrefix{content},
-            [&](const SpanKey& key, const SpanRecord& span) {
-                if (spans++ == step_) {
-                    content_ = content;
-                    offset_ = key.offset;
-                    whole = false;
-                    return false;
-                }
-                note(content, span, disks, found_);
-                return true;
-            },
-            SpanKey{content, content == content_ ? offset_ : 0});
-        if (!whole) return;
-    }
-    if (next.more_after) {
-        content_ = {next.more_after->value + 1};
-        offset_ = 0;
+    const auto visit = [&](const SpanKey& key, const SpanRecord& span) {
+        if (spans++ == step_) return false;
+        note(key.content, span, disks, found_);
+        return true;
+    };
+    if (const auto next = walkSpansOn(rows, services_, cursor_, step_, visit)) {
+        cursor_ = *next;
         return;
     }
     surveying_ = false;

@@ -97,16 +97,21 @@ private:
     void giveTo(const store::Reader& rows, const Disks& disks, const RepairTaker& taker, Age now, std::vector<Repair>& out);
 
     struct MoveCursor {
-        Place next;
+        SpanKey next;
         Age again; // all was looked at: not before this time
     };
     struct Rest { // of blocks that moved away
         Age until;
         u64 bytes = 0;
     };
+    struct MoveSearch { // of one request
+        Age now;
+        std::size_t spans_left = 0; // that may still be looked at
+        std::vector<Repair>& moves;
+    };
     bool mayMove(const store::Reader& rows, Age now);
-    bool moveOne(const store::Reader& rows, const Disks& disks, const MoveTaker& taker, const MoveSource& from, Age now,
-                 std::size_t& looks, std::vector<Repair>& out);
+    bool moveOne(const store::Reader& rows, const Disks& disks, const MoveTaker& taker, const MoveSource& from,
+                 MoveSearch& search);
     void moved(const SpanRecord& span, BlockServiceId from, Age now);
 
     Crowding crowding_;
@@ -118,8 +123,7 @@ private:
     bool complete_ = false, surveying_ = false;
     u64 changes_ = 0; // of the disks, that the survey knows
     std::set<BlockServiceId> services_;
-    ContentId content_;
-    u64 offset_ = 0;
+    SpanKey cursor_;       // where the survey continues
     std::size_t step_ = 0; // spans in one look
     Age began_, ended_, next_, looked_;
     Rate spans_, bytes_;

@@ -38,12 +38,7 @@ bool Repairs::mayMove(const store::Reader& rows, Age now) {
     if (!complete_ || known_.spans > 0 || !queue_.empty()) return false;
     if (knowsMoves_) return true;
     if (led_ == Age{}) led_ = now;
-    bool waiting = false;
-    Replaced::scan(rows, Replaced::All{}, [&](const ReplacedKey&, const ReplacedRow&) {
-        waiting = true;
-        return false;
-    });
-    knowsMoves_ = !waiting || now.value >= led_.value + kSafeAge + kErasedNs;
+    knowsMoves_ = !anyRow<Replaced>(rows, Replaced::All{}) || now.value >= led_.value + kSafeAge + kErasedNs;
     return knowsMoves_;
 }
 
@@ -53,7 +48,7 @@ TakeMoves::Reply Repairs::takeMoves(const store::Reader& rows, const Disks& disk
     endLate(rows, disks, now);
     if (!mayMove(rows, now)) return reply;
     if (moveCursors_.size() > kMostCursors) moveCursors_.clear();
-    std::size_t looks = kSpansPerAsk;
+    MoveSearch search{.now = now, .spans_left = kSpansPerAsk, .moves = reply.moves};
     for (std::size_t t = 0; t < std::min(ask.takers.size(), kMostTakers); t++) {
         const MoveTaker& taker = ask.takers[t];
         if (!disks.takesBlocks(taker.service)) continue;
@@ -64,7 +59,7 @@ TakeMoves::Reply Repairs::takeMoves(const store::Reader& rows, const Disks& disk
             const std::string* from_class = disks.classOf(from.service);
             if (!from_class || *from_class != *disks.classOf(taker.service)) continue;
             // One of each: so all that are full become emptier.
-            const bool end = moveOne(rows, disks, taker, from, now, looks, reply.moves);
+            const bool end = moveOne(rows, disks, taker, from, search);
             reply.more = reply.more || !end;
         }
     }
@@ -72,45 +67,32 @@ TakeMoves::Reply Repairs::takeMoves(const store::Reader& rows, const Disks& disk
 }
 
 // Looks for a block of this disk that the taker may have, from where it looked last. True: there is none up to the end.
-bool Repairs::moveOne(const store::Reader& rows, const Disks& disks, const MoveTaker& taker, const MoveSource& from, Age now,
-                      std::size_t& looks, std::vector<Repair>& out) {
+bool Repairs::moveOne(const store::Reader& rows, const Disks& disks, const MoveTaker& taker, const MoveSource& from,
+                      MoveSearch& search) {
     MoveCursor& at = moveCursors_[{taker.service, from.service}];
-    if (now < at.again) return true;
-    if (looks == 0) return false;
-    Place& cursor = at.next;
-    const Candidates next = contentsOn(rows, {from.service}, cursor.content, looks);
-    for (const ContentId content : next.contents) {
-        bool stop = false;
-        SpanRows::scan(
-            rows, ContentPrefix{content},
-            [&](const SpanKey& key, const SpanRecord& span) {
-                const Place place{content, key.offset};
-                if (looks == 0) {
-                    cursor = place;
-                    stop = true;
-                    return false;
-                }
-                looks--;
-                const auto index = movable(span, disks, from.service, taker.service);
-                const u64 length = span.geometry.hole() ? 0 : geometry::blockLength(span.geometry, span.length);
-                if (!index || length > from.longest || underWay_.contains(place)) return true;
-                log::info("rebalance content={} offset={} block={} from={} to={} why=\"disk {} is {}% full, disk {} {}%\"",
-                          content.value, key.offset, *index, from.service.value, taker.service.value, from.service.value,
-                          from.percent, taker.service.value, taker.percent);
-                underWay_[place] = {taker.service, Age{now.value + kMoveNs}, from.service};
-                out.push_back({content, span, *index, taker.service});
-                cursor = {content, key.offset + 1};
-                stop = true;
-                return false;
-            },
-            SpanKey{content, content == cursor.content ? cursor.offset : 0});
-        if (stop) return false;
-    }
-    if (next.more_after) {
-        cursor = {{next.more_after->value + 1}, 0};
+    if (search.now < at.again) return true;
+    if (search.spans_left == 0) return false;
+    bool found = false;
+    const auto visit = [&](const SpanKey& key, const SpanRecord& span) {
+        if (search.spans_left == 0) return false;
+        search.spans_left--;
+        const Place place{key.content, key.offset};
+        const auto index = movable(span, disks, from.service, taker.service);
+        const u64 length = span.geometry.hole() ? 0 : geometry::blockLength(span.geometry, span.length);
+        if (!index || length > from.longest || underWay_.contains(place)) return true;
+        log::info("rebalance content={} offset={} block={} from={} to={} why=\"disk {} is {}% full, disk {} {}%\"",
+                  key.content.value, key.offset, *index, from.service.value, taker.service.value, from.service.value,
+                  from.percent, taker.service.value, taker.percent);
+        underWay_[place] = {taker.service, Age{search.now.value + kMoveNs}, from.service};
+        search.moves.push_back({key.content, span, *index, taker.service});
+        found = true;
+        return false;
+    };
+    if (const auto next = walkSpansOn(rows, {from.service}, at.next, search.spans_left, visit)) {
+        at.next = {next->content, found ? next->offset + 1 : next->offset};
         return false;
     }
-    at = {{}, Age{now.value + kLookAgainNs}};
+    at = {{}, Age{search.now.value + kLookAgainNs}};
     return true;
 }
 

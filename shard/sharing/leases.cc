@@ -5,9 +5,7 @@
 #include "shard/names/entries.h"
 #include "shard/names/expiry.h"
 
-namespace skua::shard {
-
-namespace leases {
+namespace skua::shard::leases {
 namespace {
 
 Due fileRemoval(Context& ctx, u64 token, Age until) {
@@ -62,33 +60,12 @@ std::optional<Held> inTheWay(const Reading& r, const Request& request) {
     return found;
 }
 
-void end(Context& ctx, u64 token) {
-    const auto session = LeaseSessions::get(ctx.rows, {token});
+void expireSession(Context& ctx, u64 token) {
+    auto session = LeaseSessions::get(ctx.rows, {token});
     if (!session) return;
-    const bool allowed = ctx.own ? session->until <= ctx.now.age : session->client == ctx.client;
-    if (!allowed) return;
-    expiry::unfile(ctx, session->filed, ExpiryKind::kLeaseSession, token);
-    LeaseSessions::erase(ctx.rows, {token});
+    if (session->until.value + kExpiredStays <= ctx.now.age.value) return LeaseSessions::erase(ctx.rows, {token});
+    session->filed = fileRemoval(ctx, token, session->until);
+    LeaseSessions::put(ctx.rows, {token}, *session);
 }
 
-void endAll(store::Transaction& rows) {
-    std::vector<LeaseSessionKey> all;
-    LeaseSessions::scan(rows, OnlyKey{}, [&](const LeaseSessionKey& key, const LeaseSessionRow&) {
-        all.push_back(key);
-        return true;
-    });
-    for (const LeaseSessionKey& key : all) LeaseSessions::erase(rows, key);
-}
-
-} // namespace leases
-
-template <>
-void expiry::expire<ExpiryKind::kLeaseSession>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    auto session = LeaseSessions::get(ctx.rows, {key.id});
-    if (!session) return;
-    if (session->until.value + leases::kExpiredStays <= ctx.now.age.value) return LeaseSessions::erase(ctx.rows, {key.id});
-    session->filed = leases::fileRemoval(ctx, key.id, session->until);
-    LeaseSessions::put(ctx.rows, {key.id}, *session);
-}
-
-} // namespace skua::shard
+} // namespace skua::shard::leases

@@ -32,8 +32,7 @@ inline bool isLeased(const store::Reader& rows, const Inode& row) {
 }
 // A lease that must end before the shard may answer this request.
 std::optional<Held> inTheWay(const Reading&, const Request&);
-void end(Context&, u64 token);
-// After a recovery, which may have lost batches.
-void endAll(store::Transaction&);
+// Removes a session that expired kExpiredStays ago, or files it again.
+void expireSession(Context&, u64 token);
 
 } // namespace skua::shard::leases

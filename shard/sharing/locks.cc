@@ -6,9 +6,7 @@
 #include "shard/names/expiry.h"
 #include "shard/names/inodes.h"
 
-namespace skua::shard {
-
-namespace locks {
+namespace skua::shard::locks {
 namespace {
 
 constexpr std::size_t kFilesPerStep = 64; // of an ended session
@@ -184,32 +182,23 @@ Result<> check(const Context& ctx, Age begun) {
 
 void forget(Context& ctx, InodeId inode) { store(ctx, inode, {}); }
 
-} // namespace locks
-
-// A session's time is up, or was when it was filed here.
-template <>
-void expiry::expire<ExpiryKind::kLockSession>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const ClientId client{key.id};
-    const Age begun{key.extra};
+void expireSession(Context& ctx, ClientId client, Age begun) {
     if (const auto session = LockSessions::get(ctx.rows, {client}); session && session->begun == begun) {
         if (session->until > ctx.now.age) {
-            file(ctx, Due::at(session->until), ExpiryKind::kLockSession, key.id, key.extra);
+            expiry::file(ctx, Due::at(session->until), ExpiryKind::kLockSession, client.value, begun.value);
             return;
         }
         LockSessions::erase(ctx.rows, {client});
     }
-    std::vector<InodeId> files;
-    LockedFiles::scan(ctx.rows, LockedFilePrefix{client, begun}, [&](const LockedFileKey& at, const Nothing&) {
-        files.push_back(at.inode);
-        return files.size() < locks::kFilesPerStep;
-    });
-    for (const InodeId inode : files) {
-        LockedFiles::erase(ctx.rows, {client, begun, inode});
-        LocksRow row = Locks::get(ctx.rows, {inode}).value_or(LocksRow{});
+    const auto files = collectRows<LockedFiles>(ctx.rows, LockedFilePrefix{client, begun}, {.most = kFilesPerStep});
+    for (const auto& [file, _] : files) {
+        LockedFiles::erase(ctx.rows, file);
+        LocksRow row = Locks::get(ctx.rows, {file.inode}).value_or(LocksRow{});
         std::erase_if(row.locks, [&](const FileLock& l) { return l.client == client && l.session == begun; });
-        locks::store(ctx, inode, std::move(row.locks));
+        store(ctx, file.inode, std::move(row.locks));
     }
-    if (files.size() == locks::kFilesPerStep) file(ctx, Due::at(ctx.now.age), ExpiryKind::kLockSession, key.id, key.extra);
+    if (files.size() == kFilesPerStep)
+        expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kLockSession, client.value, begun.value);
 }
 
-} // namespace skua::shard
+} // namespace skua::shard::locks

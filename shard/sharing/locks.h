@@ -24,6 +24,8 @@ std::set<ClientId> clientsToAsk(const Reading&, const AskHolders&);
 Result<> keep(Context&, Age session);
 // LockLost: what was written under the locks of this session must not be committed. 0: it was written under none.
 Result<> check(const Context&, Age session);
+// A session's time is up, or was when it was filed. Its locks go in bounded steps.
+void expireSession(Context&, ClientId, Age begun);
 // The inode is gone.
 void forget(Context&, InodeId);
 Result<SetLock::Reply> swap(Context&, const SwapLocks&);

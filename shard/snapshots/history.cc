@@ -20,10 +20,9 @@ void recount(Context& ctx, InodeId volume, u64 more) {
     HistoryRow history = historyOf(ctx.rows, volume);
     history.newest = {};
     history.passing.clear();
-    Snapshots::scan(ctx.rows, VolumeKey{volume}, [&](const SnapshotKey& key, const SnapshotRow& row) {
+    forEachRow<Snapshots>(ctx.rows, VolumeKey{volume}, [&](const SnapshotKey& key, const SnapshotRow& row) {
         if (row.deleted) history.passing.push_back(key.snapshot);
         else history.newest = key.snapshot, history.passing.clear();
-        return true;
     });
     Histories::put(ctx.rows, {volume}, history);
     const u64 all = AnySnapshots::get(ctx.rows, {}).value_or(AnySnapshotsRow{}).snapshots + more;
@@ -33,12 +32,8 @@ void recount(Context& ctx, InodeId volume, u64 more) {
 
 // A name that an undelete has brought back may still be waiting to count at the shard of its inode.
 bool owesLinks(const store::Reader& rows) {
-    bool owes = false;
-    Outbox::scan(rows, Outbox::All{}, [&](const OutboxKey&, const OutboxRow& row) {
-        owes = std::get<CountLinks>(row.message).nlink > 0;
-        return !owes;
-    });
-    return owes;
+    const auto adds_link = [](const OutboxKey&, const OutboxRow& row) { return std::get<CountLinks>(row.message).nlink > 0; };
+    return anyRow<Outbox>(rows, Outbox::All{}, adds_link);
 }
 
 // One bounded step of a deletion.
@@ -120,35 +115,30 @@ void fileStep(Context& ctx, const SnapshotKey& key) {
     expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDeletedSnapshot, key.volume.value, key.snapshot.value);
 }
 
-void deleteALittle(Context& ctx, const SnapshotKey& key) {
+} // namespace
+
+void continueDeletion(Context& ctx, const SnapshotKey& key) {
     const auto row = Snapshots::get(ctx.rows, key);
     if (!row) return;
     if (ctx.bulk >= kMostBulk) return fileStep(ctx, key);
-    std::vector<ChangeKey> changes;
-    const auto take = [&](const ChangeKey& change, const Nothing&) {
-        changes.push_back(change);
-        return changes.size() < kRowsPerStep;
-    };
-    ChangedKeys::scan(ctx.rows, key, take, ChangeKey{key.volume, key.snapshot, row->next.value});
+    const ChangeKey next{key.volume, key.snapshot, row->next.value};
+    const auto changes = collectRows<ChangedKeys>(ctx.rows, key, {.from = next, .most = kRowsPerStep});
     ctx.bulk += kBulkPerRow * static_cast<u32>(1 + changes.size());
     Deletion deletion(ctx, key);
-    for (const ChangeKey& change : changes) deletion.passOnOrErase(change);
+    for (const auto& [change, _] : changes) deletion.passOnOrErase(change);
     deletion.finish();
     if (changes.size() == kRowsPerStep) {
-        Snapshots::put(ctx.rows, key, {true, {changes.back().key}});
+        Snapshots::put(ctx.rows, key, {true, {changes.back().first.key}});
         return fileStep(ctx, key);
     }
     Snapshots::erase(ctx.rows, key);
     recount(ctx, key.volume, -u64{1});
 }
 
-} // namespace
-
 std::vector<SnapshotId> snapshotsOf(const store::Reader& rows, InodeId volume, bool deleted) {
     std::vector<SnapshotId> all;
-    Snapshots::scan(rows, VolumeKey{volume}, [&](const SnapshotKey& key, const SnapshotRow& row) {
+    forEachRow<Snapshots>(rows, VolumeKey{volume}, [&](const SnapshotKey& key, const SnapshotRow& row) {
         if (deleted || !row.deleted) all.push_back(key.snapshot);
-        return true;
     });
     return all;
 }
@@ -190,12 +180,3 @@ void drop(Context& ctx, const DropSnapshot& op) {
 }
 
 } // namespace skua::shard::snapshots
-
-namespace skua::shard {
-
-template <>
-void expiry::expire<ExpiryKind::kDeletedSnapshot>(Context& ctx, const ExpiryKey& key, const Expiry& /*row*/) {
-    snapshots::deleteALittle(ctx, {InodeId{key.id}, SnapshotId{key.extra}});
-}
-
-} // namespace skua::shard

@@ -21,5 +21,7 @@ std::vector<SnapshotId> snapshotsOf(const store::Reader& rows, InodeId volume, b
 Result<> freeze(Context& ctx, const Freeze& op);
 Result<> cut(Context& ctx, const Cut& op);
 void drop(Context& ctx, const DropSnapshot& op);
+// One bounded step of a deletion; it files the next one.
+void continueDeletion(Context& ctx, const SnapshotKey& key);
 
 } // namespace skua::shard::snapshots

@@ -62,9 +62,8 @@ Quota sum(const store::Reader& rows, InodeId root, std::optional<ShardId> but) {
     Quota quota;
     if (const auto row = Inodes::get(rows, {root}); row && row->directory)
         quota.limit = {row->directory->own.quota_bytes, row->directory->own.quota_entries};
-    QuotaRows::scan(rows, root, [&](const QuotaKey& key, const QuotaRow& row) {
+    forEachRow<QuotaRows>(rows, root, [&](const QuotaKey& key, const QuotaRow& row) {
         if (key.shard != but) quota.used = {quota.used.bytes + row.used.bytes, quota.used.inodes + row.used.inodes};
-        return true;
     });
     return quota;
 }
@@ -77,10 +76,7 @@ void QuotaReports::changed(InodeId root, ShardId here) {
 }
 
 void QuotaReports::started(const store::Reader& rows, ShardId here) {
-    QuotaRows::scan(rows, OnlyKey{}, [&](const QuotaKey& key, const QuotaRow&) {
-        changed(key.root, here);
-        return true;
-    });
+    forEachRow<QuotaRows>(rows, OnlyKey{}, [&](const QuotaKey& key, const QuotaRow&) { changed(key.root, here); });
 }
 
 void QuotaReports::wrote(const store::Transaction& rows, ShardId here) {

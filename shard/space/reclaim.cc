@@ -25,15 +25,6 @@ constexpr u64 kSizeElsewhere = 64u << 20; // assumed for a file whose inode is i
 bool isPast(const ExpiryKey& key) { return key.kind == ExpiryKind::kPastEntry || key.kind == ExpiryKind::kPastContent; }
 bool freesSpace(const ExpiryKey& key) { return isPast(key) || key.kind == ExpiryKind::kReplacedSpan; }
 
-// Behind the tombstones.
-ExpiryKey firstOn(const store::Reader& rows, Scale scale) {
-    const PurgedRow purged = Purged::get(rows, {}).value_or(PurgedRow{});
-    ExpiryKey key;
-    key.scale = scale;
-    key.time = scale == Scale::kWall ? purged.wall : purged.age;
-    return key;
-}
-
 template <class Row>
 bool freesBlocks(const store::Reader& rows, const Row& row) {
     return !small::is(row) && !snapshots::isKeptContent(rows, row.content);
@@ -82,7 +73,7 @@ bool refersToDeadDisk(const store::Reader& rows, const Disks& disks) {
 bool retentionEndsSoon(const Reading& r) {
     if (!r.disks || r.disks->pressure() != Pressure::kFull) return false;
     if (raft::Restored::has(r.rows, {}) || refersToDeadDisk(r.rows, *r.disks)) return false;
-    std::optional<ExpiryKey> cursor = firstOn(r.rows, Scale::kWall);
+    std::optional<ExpiryKey> cursor = expiry::firstKey(r.rows, Scale::kWall);
     for (u32 looks = 0; cursor && looks < kLooksPerQuestion; looks++)
         for (const ExpiryKey& key : nextKeys(r.rows, cursor, ~0ull))
             if (freedBy(r.rows, key, Age{~0ull}).value_or(kSizeElsewhere) > 0) return true;
@@ -92,7 +83,7 @@ bool retentionEndsSoon(const Reading& r) {
 } // namespace
 
 void Reclaim::beginRound(const store::Reader& rows, const Disks& disks, u16 shards, Age now) {
-    nextEnded_ = firstOn(rows, Scale::kAge);
+    nextEnded_ = expiry::firstKey(rows, Scale::kAge);
     nextRound_ = {now.value + kBetweenRounds};
     reports_ = disks.reports();
     const u64 of_all = disks.capacity() / 20, last = std::exchange(taken_, 0);
@@ -122,7 +113,7 @@ void Reclaim::takeEnded(const store::Reader& rows, Age now, FreeSooner& out) {
 }
 
 void Reclaim::takeRetained(const store::Reader& rows, Age old_enough_at, FreeSooner& out) {
-    if (!nextRetained_) nextRetained_ = firstOn(rows, Scale::kWall);
+    if (!nextRetained_) nextRetained_ = expiry::firstKey(rows, Scale::kWall);
     for (const ExpiryKey& key : nextKeys(rows, nextRetained_, ~0ull)) {
         if (bytesLeft_ == 0) {
             nextRetained_ = key;
@@ -186,7 +177,7 @@ GetWaiting::Reply waitingSpace(const Reading& r) {
             reply.past_in_ns = std::min(wait, reply.past_in_ns.value_or(wait));
             return false;
         };
-        Expiries::scan(r.rows, scale, visit, firstOn(r.rows, scale));
+        Expiries::scan(r.rows, scale, visit, expiry::firstKey(r.rows, scale));
     }
     if (reply.past_in_ns > kShortSafeAge && retentionEndsSoon(r)) reply.past_in_ns = kShortSafeAge;
     return reply;

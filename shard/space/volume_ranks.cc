@@ -18,10 +18,9 @@ void keepLargest(std::vector<VolumePast>& pasts) {
 std::vector<VolumePast> pastsIn(const store::Reader& rows) {
     std::vector<VolumePast> pasts;
     i64 rest = Totals::get(rows, {}).value_or(TotalsRow{}).past_bytes;
-    TotalsOfVolumes::scan(rows, TotalsOfVolumes::All{}, [&](const VolumeKey& key, const TotalsRow& totals) {
+    forEachRow<TotalsOfVolumes>(rows, TotalsOfVolumes::All{}, [&](const VolumeKey& key, const TotalsRow& totals) {
         pasts.push_back({key.volume, static_cast<u64>(std::max<i64>(totals.past_bytes, 0))});
         rest -= totals.past_bytes;
-        return true;
     });
     pasts.push_back({InodeId{}, static_cast<u64>(std::max<i64>(rest, 0))});
     keepLargest(pasts);
