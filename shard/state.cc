@@ -136,6 +136,25 @@ void noteVisit(Visitors& visitors, const Reading& r, const Op& op) {
         });
 }
 
+// All of kFromMemory but Watch, which may wait.
+template <class Op>
+typename Op::Reply readMemory(Leading& l, const Reading& r, [[maybe_unused]] const Op& op) {
+    typename Op::Reply reply;
+    if constexpr (std::is_same_v<Op, PeekNotices>) reply = l.watchers.peek(r.client);
+    if constexpr (std::is_same_v<Op, AskHolders>) {
+        l.recalled = true;
+        reply = l.questions.ask(op, locks::clientsToAsk(r, op), l.watchers, r.now.age);
+    }
+    if constexpr (std::is_same_v<Op, HolderAnswers>) l.questions.answered(r.client, op);
+    if constexpr (std::is_same_v<Op, TakeRepairs>)
+        if (r.disks) reply.repairs = l.repairs.take(r.rows, *r.disks, op, r.now.age);
+    if constexpr (std::is_same_v<Op, TakeMoves>)
+        if (r.disks) reply = l.repairs.takeMoves(r.rows, *r.disks, op, r.now.age);
+    if constexpr (std::is_same_v<Op, GetMoves>) l.repairs.fill(reply, r.now.age);
+    if constexpr (std::is_same_v<Op, RankVolumes>) reply = l.tally.take(op, shardCount(r.rows, r.config), r.now.age);
+    return reply;
+}
+
 // A full disk must not keep a holder from returning leases, or from removing files.
 bool onlyFrees(std::string_view batch) {
     Request request;
@@ -287,45 +306,17 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
                 const auto reply = leading_->watchers.poll(command.client, op, now.age, last);
                 if (!reply) return std::nullopt;
                 return raft::answerOf(*reply);
-            } else if constexpr (std::is_same_v<Op, PeekNotices>) {
-                return raft::Answer{{}, wire::encode(leading_ ? leading_->watchers.peek(command.client) : Watch::Reply{})};
-            } else if constexpr (std::is_same_v<Op, AskHolders>) {
-                if (!leading_) return raft::Answer{{}, wire::encode(AskHolders::Reply{})};
-                leading_->recalled = true;
-                const auto holders = locks::clientsToAsk(reading, op);
-                return raft::Answer{{}, wire::encode(leading_->questions.ask(op, holders, leading_->watchers, now.age))};
-            } else if constexpr (std::is_same_v<Op, HolderAnswers>) {
-                if (leading_) leading_->questions.answered(command.client, op);
-                return raft::Answer{{}, wire::encode(Done{})};
+            } else if constexpr (kFromMemory<Op>) {
+                return raft::Answer{{}, wire::encode(leading_ ? readMemory(*leading_, reading, op) : typename Op::Reply{})};
             } else if constexpr (std::is_same_v<Op, ReadSnapshot>) {
                 return readSnapshot(reading, op);
-            } else if constexpr (std::is_same_v<Op, CheckTotals>) {
-                auto reply = read<Op>(reading, op);
-                if (reply && leading_) reply->changes = leading_->changes;
-                return raft::answerOf(reply);
-            } else if constexpr (std::is_same_v<Op, GetRepairs>) {
-                auto reply = read<Op>(reading, op);
-                if (reply && leading_) leading_->repairs.fill(*reply, now.age);
-                return raft::answerOf(reply);
-            } else if constexpr (std::is_same_v<Op, TakeRepairs>) {
-                TakeRepairs::Reply reply;
-                if (leading_ && disks_) reply.repairs = leading_->repairs.take(rows, *disks_, op, now.age);
-                return raft::Answer{{}, wire::encode(reply)};
-            } else if constexpr (std::is_same_v<Op, TakeMoves>) {
-                TakeMoves::Reply reply;
-                if (leading_ && disks_) reply = leading_->repairs.takeMoves(rows, *disks_, op, now.age);
-                return raft::Answer{{}, wire::encode(reply)};
-            } else if constexpr (std::is_same_v<Op, GetMoves>) {
-                GetMoves::Reply reply;
-                if (leading_) leading_->repairs.fill(reply, now.age);
-                return raft::Answer{{}, wire::encode(reply)};
-            } else if constexpr (std::is_same_v<Op, RankVolumes>) {
-                RankVolumes::Reply reply;
-                if (leading_) reply = leading_->tally.take(op, shardCount(rows, *c), now.age);
-                return raft::Answer{{}, wire::encode(reply)};
             } else if constexpr (Op::kTag < kFirstLogged) {
-                const auto reply = read<Op>(reading, op);
+                auto reply = read<Op>(reading, op);
                 if (leading_) noteLook(leading_->watchers, command.client, op, reply);
+                if constexpr (std::is_same_v<Op, CheckTotals>)
+                    if (leading_ && reply) reply->changes = leading_->changes;
+                if constexpr (std::is_same_v<Op, GetRepairs>)
+                    if (leading_ && reply) leading_->repairs.fill(*reply, now.age);
                 if constexpr (std::is_same_v<Op, GetLock>)
                     if (leading_ && reply.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
                 if constexpr (std::is_same_v<Op, ListKeys>)

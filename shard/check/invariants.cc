@@ -81,12 +81,13 @@ struct Node {
 
 Problems checkShard(const store::Reader& rows) {
     Problems problems;
-    std::vector<std::string> facts;
-    std::string cursor;
+    Check check;
     do {
-        if (!checkPart(rows, cursor, 1u << 20, problems, facts)) break;
-        facts.clear();
-    } while (!cursor.empty());
+        const auto part = checkPart(rows, check, 1u << 20);
+        if (!part) break;
+        problems.insert(problems.end(), part->problems.begin(), part->problems.end());
+        check.cursor = part->cursor;
+    } while (!check.cursor.value.empty());
     checkTotals(rows, problems);
     checkNames(rows, problems);
     checkSnapshotCounts(rows, problems);

@@ -28,13 +28,12 @@ Problems checkShard(const store::Reader&);
 // 1, 2 and 3 over the rows of all shards, at rest: no transaction in flight, empty outboxes.
 Problems checkAcross(const std::vector<const store::Reader*>& shards);
 
-// A part: goes on at `cursor` (empty: the start), which becomes empty at the end. Invalid for a cursor that
+// A part: goes on at the cursor (empty: the start); that of the reply is empty at the end. Invalid for a cursor that
 // is none of ours. All but 9 (countPart) and what needs everything at once (contents that nobody names, or two).
 // Looks at no more than `rows`: the entries of a directory and the spans of a content count, too, and may take several parts.
 // What changes in between is not judged, or judged by what it was: look twice before you believe a problem.
 // `each_span` gets the spans, for the part of 4 that the rows alone cannot tell.
-Result<> checkPart(const store::Reader&, std::string& cursor, u32 rows, Problems& problems, std::vector<std::string>& facts,
-                   bool volumes = false, const SpanVisitor& each_span = {});
+Result<Check::Reply> checkPart(const store::Reader&, const Check&, u32 rows, const SpanVisitor& each_span = {});
 // 9 in parts, likewise: adds what the totals should be because of these rows.
 Result<> countPart(const store::Reader&, std::string& cursor, u32 rows, TotalsRow& counted, u64* volumes = nullptr);
 // What `volumes` should add up to (totals::digestOf).

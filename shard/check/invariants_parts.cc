@@ -45,11 +45,13 @@ struct Place {
     FIELDS(after, unfinished)
 };
 struct Step {
-    u32 budget = 0; // rows that may still be looked at
-    Unfinished unfinished;
-    std::string jump;             // the visitor has seen to all rows up to this key
-    ContentId bare_from, bare_to; // contents from the first up to, but not including, the second have no spans
-    SpanVisitor each_span;
+    u32 budget = 0;      // rows that may still be looked at
+    std::string after{}; // the whole key of the last row that is finished; empty: none of this table is
+    Unfinished unfinished{};
+    std::string jump{};               // the visitor has seen to all rows up to this key
+    ContentId bare_from{}, bare_to{}; // contents from the first up to, but not including, the second have no spans
+    SpanVisitor each_span{};
+    bool volumes = false; // The sender wants the facts about volumes.
 
     bool spend() {
         if (budget == 0) return false;
@@ -64,14 +66,28 @@ struct Step {
     }
 };
 
+std::string show(const BlockId& b) { return fmt::format("block {}/{}/{}", b.content.value, b.reservation.value, b.n); }
+
+// Visits the spans of a content from where the step before has stopped, while there is budget. False: not finished.
+bool visitSpans(const store::Reader& rows, ContentId content, Step& step, const auto& visit) {
+    bool finished = true;
+    const auto spend = [&](const SpanKey& key, const SpanRecord& span) {
+        finished = step.spend();
+        if (finished) visit(key, span);
+        else step.unfinished.next = key.offset;
+        return finished;
+    };
+    SpanRows::scan(rows, ContentPrefix{content}, spend, SpanKey{content, step.unfinished.next});
+    return finished;
+}
+
 // --- one content -------------------------------------------------------------------------------------------
 
-void checkSpanRow(ContentId content, const SpanKey& key, const SpanRecord& s, u64 expected, std::set<BlockId>& seen,
-                  ServiceCounts& on, Problems& out) {
+void checkSpanRow(const SpanKey& key, const SpanRecord& s, u64 expected, std::set<BlockId>& seen, ServiceCounts& on,
+                  Problems& out) {
     const auto bad = [&](const std::string& why) {
-        out.push_back(fmt::format("content {} span at {}: {}", content.value, s.offset, why));
+        out.push_back(fmt::format("content {} span at {}: {}", key.content.value, s.offset, why));
     };
-    const auto show = [](const BlockId& b) { return fmt::format("block {}/{}/{}", b.content.value, b.reservation.value, b.n); };
     if (key.offset != s.offset) bad(fmt::format("filed at {}", key.offset));
     if (s.offset != expected) bad(fmt::format("expected at {}", expected));
     if (s.bytes() == 0) bad("is empty");
@@ -87,7 +103,7 @@ void checkSpanRow(ContentId content, const SpanKey& key, const SpanRecord& s, u6
     for (const BlockRef& b : s.blocks) {
         if (b.service.value == 0) continue;
         if (!services.insert(b.service).second) bad(fmt::format("two blocks on service {}", b.service.value));
-        if (b.id.content != content) bad(show(b.id) + " is of another content");
+        if (b.id.content != key.content) bad(show(b.id) + " is of another content");
         if (!seen.insert(b.id).second) bad(show(b.id) + " is referenced twice");
     }
 }
@@ -129,9 +145,7 @@ void checkReplaced(const store::Reader& rows, ContentId content, const std::set<
     std::size_t left = contents::kMostSpans;
     Replaced::scan(rows, ContentPrefix{content}, [&](const ReplacedKey&, const ReplacedRow& row) {
         for (const BlockRef& b : row.blocks)
-            if (seen.contains(b.id))
-                out.push_back(fmt::format("block {}/{}/{} is referenced, and waits to become garbage", b.id.content.value,
-                                          b.id.reservation.value, b.id.n));
+            if (seen.contains(b.id)) out.push_back(show(b.id) + " is referenced, and waits to become garbage");
         return --left > 0;
     });
 }
@@ -139,9 +153,8 @@ void checkReplaced(const store::Reader& rows, ContentId content, const std::set<
 // A scan costs more than all else that a small file needs. So one scan stands for the following contents without spans, too.
 void noteNoSpans(const store::Reader& rows, ContentId content, Step& step) {
     step.bare_from = content;
-    step.bare_to = {~u64{0}};
-    const auto first = [&](const SpanKey& key, const SpanRecord&) { return step.bare_to = key.content, false; };
-    SpanRows::scan(rows, SpanRows::All{}, first, SpanKey{content, 0});
+    const auto next = firstKeyIn<SpanRows>(rows, SpanRows::All{}, SpanKey{content, 0});
+    step.bare_to = next ? next->content : ContentId{~u64{0}};
 }
 
 // 4 and 10: its spans, their blocks, its on-service rows. False: not finished. Blocks that are referenced twice are found where
@@ -151,26 +164,17 @@ bool checkContent(const store::Reader& rows, ContentId content, Step& step, Prob
     if (found.spans == 0 && step.bare_from <= content && content < step.bare_to) return true;
     std::set<BlockId> seen;
     ServiceCounts on;
-    bool finished = true;
-    SpanRows::scan(
-        rows, ContentPrefix{content},
-        [&](const SpanKey& key, const SpanRecord& s) {
-            if (!step.spend()) {
-                found.next = key.offset;
-                return finished = false;
-            }
-            if (step.each_span) step.each_span(s);
-            if (snapshots::isKept(key.offset)) return checkSpanRow(content, key, s, s.offset, seen, on, out), true;
-            const bool begins_part = in_parts && s.offset > found.covered && s.offset % kPartStride == 0;
-            checkSpanRow(content, key, s, begins_part ? s.offset : found.covered, seen, on, out);
-            if (s.repeats && !isCounted(rows, content, s, seen))
-                out.push_back(fmt::format("content {} span at {}: no earlier row counts its blocks", content.value, s.offset));
-            found.covered = s.end();
-            found.spans++;
-            if (!s.geometry.hole()) found.stored += s.bytes();
-            return true;
-        },
-        SpanKey{content, found.next});
+    const bool finished = visitSpans(rows, content, step, [&](const SpanKey& key, const SpanRecord& s) {
+        if (step.each_span) step.each_span(s);
+        if (snapshots::isKept(key.offset)) return checkSpanRow(key, s, s.offset, seen, on, out);
+        const bool begins_part = in_parts && s.offset > found.covered && s.offset % kPartStride == 0;
+        checkSpanRow(key, s, begins_part ? s.offset : found.covered, seen, on, out);
+        if (s.repeats && !isCounted(rows, content, s, seen))
+            out.push_back(fmt::format("content {} span at {}: no earlier row counts its blocks", content.value, s.offset));
+        found.covered = s.end();
+        found.spans++;
+        if (!s.geometry.hole()) found.stored += s.bytes();
+    });
     for (const CountOn& before : found.on) on.add(BlockRef{{}, before.service, 0, false}, before.blocks);
     found.on.clear();
     for (const auto& [service, blocks] : on.all()) found.on.push_back({service, static_cast<u32>(blocks)});
@@ -266,37 +270,17 @@ bool checkUpload(const store::Reader& rows, const ContentKey& key, const UploadR
 // 5 for the garbage rows of one content on one service, which stand together.
 bool checkGarbage(const store::Reader& rows, BlockServiceId service, ContentId content, Step& step, Problems& out) {
     if (!OnServices::has(rows, {service, content})) return true;
-    bool finished = true;
-    SpanRows::scan(
-        rows, ContentPrefix{content},
-        [&](const SpanKey& key, const SpanRecord& s) {
-            step.unfinished.next = key.offset;
-            if (!step.spend()) return finished = false;
-            for (const BlockRef& b : s.blocks)
-                if (!s.repeats && b.service == service && Garbage::has(rows, {service, b.id}))
-                    out.push_back(fmt::format("block {}/{}/{} is referenced, and garbage", b.id.content.value,
-                                              b.id.reservation.value, b.id.n));
-            return true;
-        },
-        SpanKey{content, step.unfinished.next});
-    return finished;
+    return visitSpans(rows, content, step, [&](const SpanKey&, const SpanRecord& s) {
+        for (const BlockRef& b : s.blocks)
+            if (!s.repeats && b.service == service && Garbage::has(rows, {service, b.id}))
+                out.push_back(show(b.id) + " is referenced, and garbage");
+    });
 }
 
 // 10 from the other side: the row has spans. Of a long content one is enough: checkContent() counts them.
 bool checkOnService(const store::Reader& rows, const OnServiceKey& key, const OnService& row, Step& step, Problems& out) {
     ServiceCounts counts;
-    bool finished = true;
-    SpanRows::scan(
-        rows, ContentPrefix{key.content},
-        [&](const SpanKey& at, const SpanRecord& s) {
-            if (!step.spend()) {
-                step.unfinished.next = at.offset;
-                return finished = false;
-            }
-            counts.add(s);
-            return true;
-        },
-        SpanKey{key.content, step.unfinished.next});
+    const bool finished = visitSpans(rows, key.content, step, [&](const SpanKey&, const SpanRecord& s) { counts.add(s); });
     const auto at = counts.all().find(key.service);
     const i64 blocks = at == counts.all().end() ? 0 : at->second;
     const bool in_parts = !finished || step.unfinished.next != 0;
@@ -319,10 +303,10 @@ std::string inodeFact(InodeId id, const Inode& row) {
 
 // --- in parts ------------------------------------------------------------------------------------------------------
 
-// Calls visit(key, row) -> bool for the table's rows behind `after` (a whole key; empty: all), while there is budget. It returns
-// false if it has not finished the row. True: the table is done; else `after` is where to go on.
+// Calls visit(key, row) -> bool for the table's rows behind `step.after`, while there is budget. It returns
+// false if it has not finished the row. True: the table is done; else `step.after` is where to go on.
 template <class T, class V>
-bool part(const store::Reader& rows, std::string& after, Step& step, V&& visit) {
+bool part(const store::Reader& rows, Step& step, V&& visit) {
     struct Found {
         std::string at;
         typename T::Key key;
@@ -332,7 +316,7 @@ bool part(const store::Reader& rows, std::string& after, Step& step, V&& visit) 
     const std::string table(1, T::kTable), end = wire::afterPrefix(table);
     for (;;) {
         std::vector<Found> some;
-        rows.scan(after.empty() ? table : after + '\0', end, [&](std::string_view k, std::string_view v) {
+        rows.scan(step.after.empty() ? table : step.after + '\0', end, [&](std::string_view k, std::string_view v) {
             Found one;
             if (!wire::decodeKey(k.substr(1), one.key) || !wire::decodeRow(v, one.row)) {
                 rows.fail();
@@ -344,7 +328,7 @@ bool part(const store::Reader& rows, std::string& after, Step& step, V&& visit) 
             return some.size() < kRowsAtOnce;
         });
         if (some.empty() || rows.failed()) {
-            after.clear();
+            step.after.clear();
             return true;
         }
         for (const Found& one : some) {
@@ -356,9 +340,9 @@ bool part(const store::Reader& rows, std::string& after, Step& step, V&& visit) 
             step.budget -= std::min(step.budget, one.cost);
             if (!visit(one.key, one.row)) return false;
             step.unfinished = Unfinished();
-            after = one.at;
+            step.after = one.at;
             if (step.jump.empty()) continue;
-            after = std::exchange(step.jump, {});
+            step.after = std::exchange(step.jump, {});
             break;
         }
     }
@@ -366,10 +350,8 @@ bool part(const store::Reader& rows, std::string& after, Step& step, V&& visit) 
 
 // Through the tables of `order`.
 template <class F>
-Result<> inParts(std::string_view order, std::string& cursor, u32 budget, F&& checkTable) {
+Result<> inParts(std::string_view order, std::string& cursor, Step step, F&& checkTable) {
     const Error none(Code::Invalid, "that is no cursor of this check");
-    Step step;
-    step.budget = budget;
     if (cursor.starts_with(kWithin)) {
         Place place;
         if (!wire::decode(std::string_view(cursor).substr(1), place)) return none;
@@ -378,10 +360,10 @@ Result<> inParts(std::string_view order, std::string& cursor, u32 budget, F&& ch
     }
     std::size_t table = cursor.empty() ? 0 : order.find(cursor[0]);
     if (table == order.npos) return none;
-    std::string after = cursor.size() > 1 ? cursor : std::string();
+    if (cursor.size() > 1) step.after = cursor;
     for (; table < order.size() && step.budget > 0; table++) {
-        if (checkTable(order[table], after, step)) continue;
-        cursor = after.empty() ? std::string(1, order[table]) : after;
+        if (checkTable(order[table], step)) continue;
+        cursor = step.after.empty() ? std::string(1, order[table]) : step.after;
         if (!step.unfinished.row.value.empty()) cursor = kWithin + wire::encode(Place{Bytes{cursor}, std::move(step.unfinished)});
         return Ok{};
     }
@@ -391,30 +373,30 @@ Result<> inParts(std::string_view order, std::string& cursor, u32 budget, F&& ch
 
 // Of a table whose rows are checked one by one.
 template <class T>
-bool checkRows(const store::Reader& rows, std::string& after, Step& step, Problems& out) {
-    return part<T>(rows, after, step, [&](const auto& key, const auto& row) { return checkRow(rows, key, row, out), true; });
+bool checkRows(const store::Reader& rows, Step& step, Problems& out) {
+    return part<T>(rows, step, [&](const auto& key, const auto& row) { return checkRow(rows, key, row, out), true; });
 }
 
-bool checkTable(const store::Reader& rows, char table, std::string& after, Step& step, Problems& out,
-                std::vector<std::string>& facts, bool volumes) {
+bool checkTable(const store::Reader& rows, char table, Step& step, Problems& out, std::vector<std::string>& facts) {
     InodeId last_dir, its_volume;
     const auto tellVolume = [&](InodeId dir, InodeId target) {
-        if (!volumes || target.none()) return;
+        if (!step.volumes || target.none()) return;
         if (std::exchange(last_dir, dir) != dir) its_volume = Inodes::get(rows, {dir}).value_or(Inode{}).volume;
         if (!its_volume.none()) facts.push_back(fmt::format("from {} {}", target.value, its_volume.value));
     };
     switch (table) {
         case 'i':
-            return part<Inodes>(rows, after, step, [&](const InodeKey& key, const Inode& row) {
+            return part<Inodes>(rows, step, [&](const InodeKey& key, const Inode& row) {
                 if (!checkInode(rows, key.inode, row, step, out)) return false;
                 facts.push_back(inodeFact(key.inode, row));
-                if (volumes && !row.volume.none()) facts.push_back(fmt::format("in {} {}", key.inode.value, row.volume.value));
+                if (step.volumes && !row.volume.none())
+                    facts.push_back(fmt::format("in {} {}", key.inode.value, row.volume.value));
                 return true;
             });
         case 'e': {
             InodeId there;
             std::optional<Inode> dir;
-            return part<Entries>(rows, after, step, [&](const EntryKey& key, const Entry& row) {
+            return part<Entries>(rows, step, [&](const EntryKey& key, const Entry& row) {
                 if (!row.target.none()) facts.push_back(fmt::format("entry {} {}", key.dir.value, row.target.value));
                 tellVolume(key.dir, row.target);
                 if (row.lock != TxnId{}) facts.push_back(lockFact(row.lock, key.dir, {}, key.name));
@@ -425,18 +407,18 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
             });
         }
         case 'v':
-            return part<PastContentRows>(rows, after, step, [&](const PastContentKey& key, const PastContentRow& row) {
+            return part<PastContentRows>(rows, step, [&](const PastContentKey& key, const PastContentRow& row) {
                 return checkNamed(rows, fmt::format("past content of inode {}", key.inode.value), row, step, out);
             });
         case 'p':
-            return part<PastEntries>(rows, after, step, [&](const PastEntryKey& key, const PastEntryRow& row) {
+            return part<PastEntries>(rows, step, [&](const PastEntryKey& key, const PastEntryRow& row) {
                 facts.push_back(fmt::format("past {} {}", key.dir.value, row.target.value));
                 tellVolume(key.dir, row.target);
                 if (row.lock != TxnId{}) facts.push_back(lockFact(row.lock, key.dir, key.until.wall(), key.name));
                 return true;
             });
         case 't':
-            return part<Staged>(rows, after, step, [&](const ContentKey& key, const StagedRow& row) {
+            return part<Staged>(rows, step, [&](const ContentKey& key, const StagedRow& row) {
                 if (!step.same(row.covered)) return true;
                 if (!checkContent(rows, key.content, step, out)) return false;
                 const Unfinished& c = step.unfinished;
@@ -445,32 +427,31 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
                 return true;
             });
         case 'I':
-            return part<Uploads>(rows, after, step, [&](const ContentKey& key, const UploadRow& row) {
-                return checkUpload(rows, key, row, step, out);
-            });
+            return part<Uploads>(
+                rows, step, [&](const ContentKey& key, const UploadRow& row) { return checkUpload(rows, key, row, step, out); });
         case 'F':
-            return part<KeptContents>(rows, after, step, [&](const ContentKey& key, const KeptContentRow& row) {
+            return part<KeptContents>(rows, step, [&](const ContentKey& key, const KeptContentRow& row) {
                 return !row.ended || !step.same(row.rows) || checkContent(rows, key.content, step, out);
             });
-        case 'S': return checkRows<SavedRows>(rows, after, step, out);
-        case 'G': return checkRows<ChangedKeys>(rows, after, step, out);
-        case 'H': return checkRows<KeptSpans>(rows, after, step, out);
-        case 'E': return checkRows<Ordered>(rows, after, step, out);
-        case 'U': return checkRows<ListedUploads>(rows, after, step, out);
-        case 'D': return checkRows<DirUploads>(rows, after, step, out);
-        case 'T': return checkRows<Parts>(rows, after, step, out);
+        case 'S': return checkRows<SavedRows>(rows, step, out);
+        case 'G': return checkRows<ChangedKeys>(rows, step, out);
+        case 'H': return checkRows<KeptSpans>(rows, step, out);
+        case 'E': return checkRows<Ordered>(rows, step, out);
+        case 'U': return checkRows<ListedUploads>(rows, step, out);
+        case 'D': return checkRows<DirUploads>(rows, step, out);
+        case 'T': return checkRows<Parts>(rows, step, out);
         case 'o':
-            return part<OnServices>(rows, after, step, [&](const OnServiceKey& key, const OnService& row) {
+            return part<OnServices>(rows, step, [&](const OnServiceKey& key, const OnService& row) {
                 return checkOnService(rows, key, row, step, out);
             });
         case 'g':
-            return part<Garbage>(rows, after, step, [&](const GarbageKey& key, const Nothing&) {
+            return part<Garbage>(rows, step, [&](const GarbageKey& key, const Nothing&) {
                 if (!checkGarbage(rows, key.service, key.block.content, step, out)) return false;
                 step.jump = Garbage::at({key.service, {key.block.content, ReservationId{~u64{0}}, ~0u}});
                 return true;
             });
         case 'q':
-            return part<Outbox>(rows, after, step, [&](const OutboxKey&, const OutboxRow&) {
+            return part<Outbox>(rows, step, [&](const OutboxKey&, const OutboxRow&) {
                 facts.push_back("busy 1");
                 return true;
             });
@@ -480,20 +461,18 @@ bool checkTable(const store::Reader& rows, char table, std::string& after, Step&
 
 } // namespace
 
-Result<> checkPart(const store::Reader& rows, std::string& cursor, u32 budget, Problems& problems,
-                   std::vector<std::string>& facts, bool volumes, const SpanVisitor& each_span) {
-    return inParts("ievptIEUDTFSGHogq", cursor, budget, [&](char table, std::string& after, Step& step) {
-        step.each_span = each_span;
-        return checkTable(rows, table, after, step, problems, facts, volumes);
-    });
+Result<Check::Reply> checkPart(const store::Reader& rows, const Check& op, u32 budget, const SpanVisitor& each_span) {
+    Check::Reply reply{.problems{}, .facts{}, .cursor = op.cursor};
+    const auto check = [&](char table, Step& step) { return checkTable(rows, table, step, reply.problems, reply.facts); };
+    TRY_OK(inParts("ievptIEUDTFSGHogq", reply.cursor.value, {.budget = budget, .each_span = each_span, .volumes = op.volumes},
+                   check));
+    return reply;
 }
 
 u64 digestOfVolumes(const store::Reader& rows) {
     u64 digest = 0;
-    TotalsOfVolumes::scan(rows, TotalsOfVolumes::All{}, [&](const VolumeKey& key, const TotalsRow& row) {
+    for (const auto& [key, row] : collectRows<TotalsOfVolumes>(rows, TotalsOfVolumes::All{}))
         digest += totals::digestOf(key.volume, row);
-        return true;
-    });
     return digest;
 }
 
@@ -503,10 +482,10 @@ Result<> countPart(const store::Reader& rows, std::string& cursor, u32 budget, T
         if (volumes) *volumes += totals::digestOf(volume, more);
         return true;
     };
-    return inParts("ivIg", cursor, budget, [&](char table, std::string& after, Step& step) {
+    return inParts("ivIg", cursor, {.budget = budget}, [&](char table, Step& step) {
         switch (table) {
             case 'i':
-                return part<Inodes>(rows, after, step, [&](const InodeKey& key, const Inode& row) {
+                return part<Inodes>(rows, step, [&](const InodeKey& key, const Inode& row) {
                     TotalsRow one{.inodes = 1};
                     one.directories = row.directory && !row.directory->closed;
                     one.files = key.inode.isFile() && row.nlink > 0;
@@ -514,16 +493,16 @@ Result<> countPart(const store::Reader& rows, std::string& cursor, u32 budget, T
                     return count(row.volume, one);
                 });
             case 'v':
-                return part<PastContentRows>(rows, after, step, [&](const PastContentKey&, const PastContentRow& row) {
+                return part<PastContentRows>(rows, step, [&](const PastContentKey&, const PastContentRow& row) {
                     return count(row.volume, {.past_bytes = static_cast<i64>(row.stored)});
                 });
             case 'I':
-                return part<Uploads>(rows, after, step, [&](const ContentKey&, const UploadRow& row) {
+                return part<Uploads>(rows, step, [&](const ContentKey&, const UploadRow& row) {
                     const TotalsRow one{.inodes = 1, .files = 1, .bytes = static_cast<i64>(row.stored)};
                     return row.state == UploadState::kFinished || count(row.volume, one);
                 });
             default:
-                return part<Garbage>(rows, after, step, [&](const GarbageKey&, const Nothing&) {
+                return part<Garbage>(rows, step, [&](const GarbageKey&, const Nothing&) {
                     counted.garbage_blocks++;
                     return true;
                 });

@@ -4,7 +4,6 @@
 #include <map>
 #include <utility>
 #include "core/base/probe.h"
-#include "core/data/receipt.h"
 #include "shard/names/expiry.h"
 
 namespace skua::shard::reservations {
@@ -14,8 +13,6 @@ constexpr u64 kSlack = kMinute; // a use within it after the last writes no row
 constexpr u32 kUsedPerStep = 256;
 
 std::string show(ReservationId id) { return "reservation " + std::to_string(id.value); }
-
-u64 livesFor(const ReservationRow& row) { return row.seconds ? row.seconds * kSecond : kReservedFor; }
 
 void prolong(Context& ctx, ReservationId id, ReservationRow& row) {
     const u64 until = ctx.now.age.value + livesFor(row);
@@ -55,38 +52,6 @@ void putUsed(Context& ctx, ReservationId id, ContentId content, const std::map<u
 }
 
 } // namespace
-
-Result<> admitMore(const Reading& r) {
-    if (r.now.has(Feature::kManyReservations)) return Ok{};
-    if (Counters::get(r.rows, {}).value_or(CounterRow{}).last_reservation < kLastCounted) return Ok{};
-    return Error(Code::NoSpace, "shard " + std::to_string(r.config.shard.value) +
-                                    " has given all reservations that the cluster's level allows, and takes no new files: "
-                                    "`skua admin upgrade` says how to raise the level");
-}
-
-Result<ReserveIds::Reply> make(Context& ctx, const ReserveIds& op) {
-    const u32 count = op.count;
-    if (count == 0 || count > kMostIds) return Error(Code::Invalid, "a reservation is of 1..10000 ids");
-    CounterRow counters = Counters::get(ctx.rows, {}).value_or(CounterRow{});
-    // Before that level every replica does what release 2 does, to the last number.
-    const bool counted = !ctx.now.has(Feature::kManyReservations) || counters.last_reservation < kLastCounted;
-    if ((counted && counters.last_reservation == ~u32{0}) || counters.last_id + count > InodeId::kMaxCounter)
-        return Error(Code::NoSpace, "this shard has given all its ids");
-    const u64 first = counters.last_id + 1;
-    const ReservationId id = counted ? ReservationId{++counters.last_reservation} : calledAfter(first);
-    counters.last_id += count;
-    Counters::put(ctx.rows, {}, counters);
-    ReservationRow row{ctx.client, first, count, {}, 0};
-    if (op.seconds != 0 && op.seconds < kReservedFor / kSecond) row.seconds = std::max(op.seconds, kShortestReservation);
-    const Age until = row.until = Age{ctx.now.age.value + livesFor(row)};
-    Reservations::put(ctx.rows, {id}, row);
-    expiry::file(ctx, Due::at(until), ExpiryKind::kReservation, id.value);
-    // Replicas store this answer, and during a rotation they may use different keys.
-    if (ctx.now.has(Feature::kVolumes))
-        return ReserveIds::Reply{id, first, count, {}, ctx.now.has(Feature::kCheckedParity) ? ctx.now.level : 0};
-    const ContentId of_first = ContentId::make(first, ctx.config.shard);
-    return ReserveIds::Reply{id, first, count, readKeyOf(ctx.keys.readKeyKey(), of_first)};
-}
 
 Result<ReservationRow> ownedBy(const store::Reader& rows, ClientId client, ReservationId id) {
     const auto row = Reservations::get(rows, {id});

@@ -1,6 +1,6 @@
 // Reservations: the right of one client to use ids of this shard (docs/internals/consistency.md, "Exactly once").
 //
-//   (none) ──make──► alive until age + 1 h ──use, keep──► alive longer ──a logged Purge──► gone, for ever
+//   (none) ──ReserveIds──► alive until age + 1 h ──use, keep──► alive longer ──a logged Purge──► gone, for ever
 //
 // Ids, and blocks written under it, are usable only while the row is there and names the client, each
 // content and each block once. Fate is `keep` as long: so erasing never races with committing.
@@ -23,9 +23,8 @@ constexpr bool isToCome(const CounterRow& counters, ReservationId id) {
     return id.wide() ? id > calledAfter(counters.last_id) : id.value > counters.last_reservation;
 }
 
-// The leader's check before make().
-Result<> admitMore(const Reading&);
-Result<ReserveIds::Reply> make(Context&, const ReserveIds&);
+constexpr u64 livesFor(const ReservationRow& row) { return row.seconds ? row.seconds * kSecond : kReservedFor; }
+
 // It lives and is this client's. Expired with what to do if not.
 Result<ReservationRow> ownedBy(const store::Reader&, ClientId, ReservationId);
 // The same, and prolongs it.

@@ -60,7 +60,7 @@ Result<Inode> load(const ShardConfig& config, const store::Reader& rows, InodeId
 
 Result<Inode> loadDirectory(const ShardConfig& config, const store::Reader& rows, InodeId id) {
     auto row = load(config, rows, id);
-    if (row && !row->directory) return Error(Code::NotDirectory, show(id));
+    if (row && !row->directory) row = Error(Code::NotDirectory, show(id));
     return row;
 }
 

@@ -27,15 +27,12 @@ void checkDomains(const Reading& r, const SpanRecord& span, std::set<std::string
 template <>
 Result<Check::Reply> read(const Reading& r, const Check& op) {
     constexpr u32 kRows = 2'000; // some ms
-    Check::Reply reply;
-    std::string cursor = op.cursor.value;
     std::set<std::string> of_domains;
     const auto each_span = [&](const SpanRecord& span) {
         if (r.disks) checkDomains(r, span, of_domains);
     };
-    TRY_OK(invariants::checkPart(r.rows, cursor, kRows, reply.problems, reply.facts, op.volumes, each_span));
+    TRY(Check::Reply reply, invariants::checkPart(r.rows, op, kRows, each_span));
     reply.problems.insert(reply.problems.end(), of_domains.begin(), of_domains.end());
-    reply.cursor.value = std::move(cursor);
     return reply;
 }
 

@@ -3,12 +3,9 @@
 
 namespace skua::shard {
 
-namespace {
-constexpr std::size_t kMostAttributes = 4096;
-}
-
 template <>
 Result<GetAttr::Reply> read<GetAttr>(const Reading& r, const GetAttr& op) {
+    constexpr std::size_t kMostAttributes = 4096;
     if (op.inodes.size() > kMostAttributes) return Error(Code::Invalid, "at most 4096 inodes at once");
     GetAttr::Reply reply;
     reply.attributes.reserve(op.inodes.size());

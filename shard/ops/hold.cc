@@ -3,13 +3,10 @@
 
 namespace skua::shard {
 
-namespace {
-constexpr std::size_t kMostHolds = 4096;
-}
-
 // Inodes that are gone are passed over: their content answers Stale when it is read.
 template <>
 Result<Done> apply<Hold>(Context& ctx, const Hold& op) {
+    constexpr std::size_t kMostHolds = 4096;
     if (ctx.client == ClientId{}) return Error(Code::Invalid, "a hold needs a client");
     if (op.inodes.size() + op.contents.size() > kMostHolds) return Error(Code::Invalid, "at most 4096 holds at once");
     for (InodeId id : op.inodes) {

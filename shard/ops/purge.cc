@@ -4,12 +4,9 @@
 
 namespace skua::shard {
 
-namespace {
-constexpr u32 kMostPurged = 1024;
-}
-
 template <>
 Result<Done> apply<Purge>(Context& ctx, const Purge& op) {
+    constexpr u32 kMostPurged = 1024;
     expiry::purge(ctx, std::min(op.limit, kMostPurged));
     return Done{};
 }

@@ -2,7 +2,6 @@
 #include "core/data/name_order.h"
 #include "shard/names/inodes.h"
 #include "shard/ops/apply.h"
-#include "shard/snapshots/diff.h"
 #include "shard/snapshots/history.h"
 #include "shard/snapshots/view.h"
 
@@ -48,11 +47,6 @@ template <>
 Result<GetSnapshots::Reply> read(const Reading& r, const GetSnapshots& op) {
     TRY_OK(raft::levelAllows(r.now, levelFor(Feature::kSnapshots)));
     return GetSnapshots::Reply{snapshots::snapshotsOf(r.rows, op.volume), snapshots::historyOf(r.rows, op.volume).kept_bytes};
-}
-
-template <>
-Result<DiffSnapshots::Reply> read(const Reading& r, const DiffSnapshots& op) {
-    return snapshots::diff(r.rows, op);
 }
 
 template <>

@@ -58,11 +58,12 @@ struct CheckInSteps : testing::Test {
         int steps = 0;
         do {
             const Counting rows(w.kv);
-            invariants::Problems found;
-            std::vector<std::string> facts;
-            EXPECT_TRUE(invariants::checkPart(rows, cursor, kBudget, found, facts));
+            const auto part = invariants::checkPart(rows, {{cursor}}, kBudget);
+            EXPECT_TRUE(part);
+            if (!part) return part.error().message();
+            cursor = part->cursor.value;
             EXPECT_LT(rows.rows, 10 * kBudget) << "step " << steps;
-            for (const std::string& problem : found) all += problem + "\n";
+            for (const std::string& problem : part->problems) all += problem + "\n";
             if (between) between(steps);
             if (++steps == 10'000) return "the steps do not end";
         } while (!cursor.empty());
@@ -102,10 +103,8 @@ TEST_F(CheckInSteps, DoNotJudgeADirectoryThatChangesWhileItIsCounted) {
 }
 
 TEST_F(CheckInSteps, RefuseAPlaceThatIsNone) {
-    invariants::Problems found;
-    std::vector<std::string> facts;
     for (std::string cursor : {"?", "+", "+nonsense", "+\xff\xff\xff\xff\xff"})
-        EXPECT_EQ(invariants::checkPart(w.kv, cursor, kBudget, found, facts).code(), Code::Invalid) << cursor;
+        EXPECT_EQ(invariants::checkPart(w.kv, {{cursor}}, kBudget).code(), Code::Invalid) << cursor;
 }
 
 } // namespace

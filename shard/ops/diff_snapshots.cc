@@ -1,12 +1,15 @@
-#include "shard/snapshots/diff.h"
-
+// DiffSnapshots: the differences between two snapshots, at a cost that follows their number.
+//
+// It compares the two views at each key that has a saved row between them. It begins with the newest of those rows, because
+// deleting a snapshot moves rows to older ones, and they must not pass the cursor.
 #include <ranges>
 #include "shard/content/contents.h"
 #include "shard/names/inodes.h"
+#include "shard/ops/apply.h"
 #include "shard/snapshots/history.h"
 #include "shard/snapshots/view.h"
 
-namespace skua::shard::snapshots {
+namespace skua::shard {
 
 namespace {
 
@@ -66,17 +69,18 @@ private:
     }
 
     const InodeId volume_;
-    const View before_, after_;
+    const snapshots::View before_, after_;
 };
 
 } // namespace
 
-Result<DiffSnapshots::Reply> diff(const store::Reader& rows, const DiffSnapshots& op) {
-    TRY_OK(checkKnown(rows, op.volume, op.from));
-    TRY_OK(checkKnown(rows, op.volume, op.to));
-    Comparison comparison(rows, op);
+template <>
+Result<DiffSnapshots::Reply> read(const Reading& r, const DiffSnapshots& op) {
+    TRY_OK(snapshots::checkKnown(r.rows, op.volume, op.from));
+    TRY_OK(snapshots::checkKnown(r.rows, op.volume, op.to));
+    Comparison comparison(r.rows, op);
     std::vector<std::string> keys;
-    const std::vector<SnapshotId> all = snapshotsOf(rows, op.volume, /*deleted=*/true);
+    const std::vector<SnapshotId> all = snapshots::snapshotsOf(r.rows, op.volume, /*deleted=*/true);
     for (const SnapshotId at : std::views::reverse(all)) {
         if (at < op.from || at >= op.to || at > op.cursor.snapshot || comparison.reply.next) continue;
         const auto take = [&](const ChangeKey& change, const Nothing&) {
@@ -85,10 +89,10 @@ Result<DiffSnapshots::Reply> diff(const store::Reader& rows, const DiffSnapshots
             return !comparison.reply.next;
         };
         const ChangeKey first{op.volume, at, at == op.cursor.snapshot ? op.cursor.key.value : ""};
-        ChangedKeys::scan(rows, SnapshotKey{op.volume, at}, take, first);
+        ChangedKeys::scan(r.rows, SnapshotKey{op.volume, at}, take, first);
     }
     for (const std::string& key : keys) comparison.compare(key);
     return std::move(comparison.reply);
 }
 
-} // namespace skua::shard::snapshots
+} // namespace skua::shard
