@@ -1,5 +1,5 @@
-// What is always true of a shard (docs/internals/consistency.md, "Invariants"), checked over its rows: by the simulator after
-// every run (all shards at once), by tests, and by Check for `skua admin fsck`, a bounded part per call.
+// What is always true of a shard (docs/internals/consistency.md, "Invariants"), checked over its rows by Check for
+// `skua admin fsck`, a bounded part per call. The simulator and the tests run all parts (tests/common/shard_invariants.h).
 //
 //   within one shard      3 (directories: entries; totals of links where no other shard can have a say)
 //                         4 distinct services per span, each block once; spans cover 0..size
@@ -22,11 +22,6 @@ namespace skua::shard::invariants {
 
 using Problems = std::vector<std::string>;
 using SpanVisitor = std::function<void(const SpanRecord&)>;
-
-// Everything within one shard, at once.
-Problems checkShard(const store::Reader&);
-// 1, 2 and 3 over the rows of all shards, at rest: no transaction in flight, empty outboxes.
-Problems checkAcross(const std::vector<const store::Reader*>& shards);
 
 // A part: goes on at the cursor (empty: the start); that of the reply is empty at the end. Invalid for a cursor that
 // is none of ours. All but 9 (countPart) and what needs everything at once (contents that nobody names, or two).

@@ -54,41 +54,4 @@ void checkRow(const store::Reader& rows, const KeptSpanKey& key, const KeptSpanR
             fmt::format("content {}: the blocks that snapshots keep at {} are not counted once", key.content.value, key.origin));
 }
 
-void checkSnapshotCounts(const store::Reader& rows, Problems& out) {
-    std::map<InodeId, u64> bytes;
-    std::map<ContentId, std::pair<u32, u64>> of_content; // saved inodes, and all saved rows
-    std::map<std::pair<ContentId, u64>, u32> of_span;
-    SavedRows::scan(rows, SavedRows::All{}, [&](const SavedKey& key, const SavedRow& row) {
-        bytes[key.volume] += row.bytes();
-        of_content[row.keeps].first += key.key().starts_with(Inodes::kTable) ? 1 : 0;
-        of_content[row.keeps].second++;
-        of_span[{row.keeps, row.place}]++;
-        return true;
-    });
-    KeptContents::scan(rows, KeptContents::All{}, [&](const ContentKey& key, const KeptContentRow& row) {
-        bytes[row.volume] += row.ended.value_or(0);
-        if (row.rows == 0 || of_content[key.content] != std::pair(row.inodes, row.rows))
-            out.push_back(fmt::format("content {} has other saved rows than it counts", key.content.value));
-        return true;
-    });
-    KeptSpans::scan(rows, KeptSpans::All{}, [&](const KeptSpanKey& key, const KeptSpanRow& row) {
-        const InodeId volume = KeptContents::get(rows, {key.content}).value_or(KeptContentRow{}).volume;
-        if (!row.current) bytes[volume] += SpanRows::get(rows, {key.content, key.place}).value_or(SpanRecord{}).length;
-        if (row.rows == 0 || of_span[{key.content, key.place}] != row.rows)
-            out.push_back(fmt::format("a kept span of content {} has other saved rows than it counts", key.content.value));
-        return true;
-    });
-    SpanRows::scan(rows, SpanRows::All{}, [&](const SpanKey& key, const SpanRecord&) {
-        if (snapshots::isKept(key.offset) && !of_span.contains({key.content, key.offset}))
-            out.push_back(fmt::format("content {} keeps a span that no snapshot shows", key.content.value));
-        return true;
-    });
-    Histories::scan(rows, Histories::All{}, [&](const VolumeKey& key, const HistoryRow& row) {
-        if (row.kept_bytes != bytes[key.volume])
-            out.push_back(fmt::format("the snapshots of volume {} keep {} bytes, not {}", key.volume.value, bytes[key.volume],
-                                      row.kept_bytes));
-        return true;
-    });
-}
-
 } // namespace skua::shard::invariants

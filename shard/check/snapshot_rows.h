@@ -6,11 +6,9 @@
 
 namespace skua::shard::invariants {
 
-// One row at a time: everything that it refers to exists, and a saved file has its bytes.
+// Everything that a row refers to exists, and a saved file has its bytes.
 void checkRow(const store::Reader& rows, const SavedKey& key, const SavedRow& row, Problems& out);
 void checkRow(const store::Reader& rows, const ChangeKey& key, const Nothing& row, Problems& out);
 void checkRow(const store::Reader& rows, const KeptSpanKey& key, const KeptSpanRow& row, Problems& out);
-// At once: the counts in KeptContents, KeptSpans and Histories are those of the saved rows.
-void checkSnapshotCounts(const store::Reader& rows, Problems& out);
 
 } // namespace skua::shard::invariants

@@ -1,6 +1,6 @@
 // Directories that live in the shard of their parent: one logged operation makes or removes them (shard/ops/make_dir_here.cc).
 #include <sys/stat.h>
-#include "shard/check/invariants.h"
+#include "tests/common/shard_invariants.h"
 #include "tests/unit/support/shard_harness.h"
 
 namespace skua::shard {

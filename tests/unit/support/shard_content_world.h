@@ -8,9 +8,9 @@
 #include "core/net/group_caller.h"
 #include "core/store/kv_memory.h"
 #include "core/wire/print.h"
-#include "shard/check/invariants.h"
 #include "shard/content/contents.h"
 #include "shard/state.h"
+#include "tests/common/shard_invariants.h"
 
 namespace skua::shard {
 
