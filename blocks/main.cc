@@ -244,15 +244,15 @@ int start(int argc, char** argv) {
     make.positional("DIR", dirs, "Empty folders");
 
     Flags& look = flags.command("inspect", "Shows and verifies a disk whose server is stopped");
-    std::string dir;
-    bool check = false, list = false, json = false;
-    look.positional("DIR", dir, "The disk");
-    look.flag("--check", check, "Read every block and verify its checksums");
-    look.flag("--list", list, "Print a line for each block");
-    look.flag("--json", json, "Print JSON");
+    InspectOptions inspected;
+    look.positional("DIR", inspected.dir, "The disk");
+    look.flag("--check", inspected.check, "Read every block and verify its checksums");
+    look.flag("--list", inspected.list, "Print a line for each block");
+    look.flag("--json", inspected.json, "Print JSON");
 
     Flags& measure = flags.command("bench", "Measures the disk under PATH");
     DiskBenchOptions b;
+    bool json = false;
     measure.positional("PATH", b.path, "A folder");
     measure.option("--mib", b.mib, kInMib, "Size of the file, MiB");
     measure.option("--depth", b.depth, "Number of small requests at the same time");
@@ -261,7 +261,7 @@ int start(int argc, char** argv) {
 
     flags.parse(argc, argv);
     if (make.chosen()) return format(config, cluster, capacity, dirs);
-    if (look.chosen()) return inspect(dir, list, check, json);
+    if (look.chosen()) return inspect(inspected);
     if (measure.chosen()) return bench(b, json);
     return run(r);
 }

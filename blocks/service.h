@@ -1,6 +1,6 @@
 // Service: the requests of messages.h, for all disks of this process.
 //
-// Each request is one file in ops/: a member template handle<Request>(), a coroutine that asks the disk's
+// Each request is one file in ops/: an overload of handle(), a coroutine that asks the disk's
 // Store. What arrives is bounded: kMaxHeldRequests, and kMaxHeldBytes of payloads, over all connections. Each disk has an equal
 // share; beyond it the answer is Busy. The requests for a disk that stalls get Unavailable, also those that wait already: a
 // connection with too many unanswered requests is not read, and it carries the requests for the other disks too.
@@ -100,8 +100,20 @@ public:
         Buffer in, out; // payloads
         const net::Reply* reply = nullptr;
     };
-    template <class R>
-    Task<Result<typename R::Reply>> handle(R request, Call& call);
+    Task<Result<OpenBlock::Reply>> handle(OpenBlock request, Call& call);
+    Task<Result<Piece::Reply>> handle(Piece request, Call& call);
+    Task<Result<FinishBlock::Reply>> handle(FinishBlock request, Call& call);
+    Task<Result<WriteBlock::Reply>> handle(WriteBlock request, Call& call);
+    Task<Result<DropBlock::Reply>> handle(DropBlock request, Call& call);
+    Task<Result<ReadBlock::Reply>> handle(ReadBlock request, Call& call);
+    Task<Result<HaveBlocks::Reply>> handle(HaveBlocks request, Call& call);
+    Task<Result<Info::Reply>> handle(Info request, Call& call);
+    Task<Result<ListBlocks::Reply>> handle(ListBlocks request, Call& call);
+    Task<Result<RebuildBlock::Reply>> handle(RebuildBlock request, Call& call);
+    Task<Result<Troubles::Reply>> handle(Troubles request, Call& call);
+    Task<Result<VerifyBlocks::Reply>> handle(VerifyBlocks request, Call& call);
+    Task<Result<GetPaces::Reply>> handle(GetPaces request, Call& call);
+    Task<Result<CheckParity::Reply>> handle(CheckParity request, Call& call);
     Result<Served*> forWriting(BlockServiceId service, Incarnation incarnation) const;
     Task<Result<Receipt>> receiptOf(const Served& disk, BlockId id, Stored stored, bool with_fingerprint) const;
     const MacKey& readKeyKey() const { return keys_.readKeyKey(); }
@@ -134,36 +146,6 @@ private:
     bool stopping_ = false;
     TaskGroup tasks_;
 };
-
-// ops/, one file each
-template <>
-Task<Result<OpenBlock::Reply>> Service::handle(OpenBlock request, Call& call);
-template <>
-Task<Result<Piece::Reply>> Service::handle(Piece request, Call& call);
-template <>
-Task<Result<FinishBlock::Reply>> Service::handle(FinishBlock request, Call& call);
-template <>
-Task<Result<WriteBlock::Reply>> Service::handle(WriteBlock request, Call& call);
-template <>
-Task<Result<DropBlock::Reply>> Service::handle(DropBlock request, Call& call);
-template <>
-Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call);
-template <>
-Task<Result<HaveBlocks::Reply>> Service::handle(HaveBlocks request, Call& call);
-template <>
-Task<Result<Info::Reply>> Service::handle(Info request, Call& call);
-template <>
-Task<Result<ListBlocks::Reply>> Service::handle(ListBlocks request, Call& call);
-template <>
-Task<Result<RebuildBlock::Reply>> Service::handle(RebuildBlock request, Call& call);
-template <>
-Task<Result<Troubles::Reply>> Service::handle(Troubles request, Call& call);
-template <>
-Task<Result<VerifyBlocks::Reply>> Service::handle(VerifyBlocks request, Call& call);
-template <>
-Task<Result<GetPaces::Reply>> Service::handle(GetPaces request, Call& call);
-template <>
-Task<Result<CheckParity::Reply>> Service::handle(CheckParity request, Call& call);
 
 // Payload and sums agree, and the sums are of whole pages.
 bool wholePages(const Buffer& payload, const std::vector<u64>& sums);

@@ -10,7 +10,11 @@ namespace skua::blocks {
 
 // Prints what is on a stopped disk; `check` reads every block and compares its sums (a bad one is marked).
 // Exit status: 0, or 1 if something is wrong.
-int inspect(const std::string& dir, bool list, bool check, bool json);
+struct InspectOptions {
+    std::string dir;
+    bool list = false, check = false, json = false;
+};
+int inspect(const InspectOptions& options);
 
 // The raw disk under PATH (a folder that is there; a file without a name is made in it), by io_uring and O_DIRECT, without
 // anything of ours between: the figures that others are compared with.

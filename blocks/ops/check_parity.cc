@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<CheckParity::Reply>> Service::handle(CheckParity request, Call&) {
     if (!checkParity_) co_return Error(Code::NotSupported, "this process is not part of a cluster");
     CO_TRY(const Served* const disk, diskOf(request.service));

@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<DropBlock::Reply>> Service::handle(DropBlock request, Call&) {
     CO_TRY(Served* const disk, diskOf(request.service));
     disk->store->writer().drop(request.id);

@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<FinishBlock::Reply>> Service::handle(FinishBlock request, Call&) {
     CO_TRY(Served* const disk, diskOf(request.service));
     CO_TRY(const Stored stored, co_await disk->store->writer().finish(request.id, request.length, request.sum));

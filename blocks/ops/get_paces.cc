@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<GetPaces::Reply>> Service::handle(GetPaces, Call&) {
     Paces paces;
     if (link_) paces.link = link_->pace(ring_.now());

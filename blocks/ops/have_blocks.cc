@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<HaveBlocks::Reply>> Service::handle(HaveBlocks request, Call&) {
     CO_TRY(Served* const disk, diskOf(request.service));
     if (request.blocks.size() > kMaxIdsPerMessage) co_return Error(Code::TooLarge, "at most 4096 blocks in a message");

@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<Info::Reply>> Service::handle(Info request, Call& call) {
     Info::Reply reply;
     if (request.service.value != 0) {

@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<ListBlocks::Reply>> Service::handle(ListBlocks request, Call& call) {
     if (call.peer.role != net::Role::kServer) co_return Error(Code::Denied, "only servers list blocks");
     CO_TRY(Served* const disk, diskOf(request.service));

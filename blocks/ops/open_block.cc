@@ -3,12 +3,10 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<OpenBlock::Reply>> Service::handle(OpenBlock request, Call& call) {
     CO_TRY(Served* const disk, forWriting(request.service, request.incarnation));
-    OpenBlock::Reply reply;
-    CO_TRY(reply.whole, co_await disk->store->writer().open(request.id, request.most, call.peer.connection));
-    co_return reply;
+    CO_TRY(const bool whole, co_await disk->store->writer().open(request.id, request.most, call.peer.connection));
+    co_return OpenBlock::Reply{whole};
 }
 
 } // namespace skua::blocks

@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<Piece::Reply>> Service::handle(Piece request, Call& call) {
     CO_TRY(Served* const disk, diskOf(request.service));
     if (!wholePages(call.in, request.sums)) co_return Error(Code::Invalid, "a piece has 1 to 256 pages, and as many sums");

@@ -16,7 +16,6 @@ MakeBuffer sharedMemoryOf(const Service::Call& call, u32 length) {
 
 } // namespace
 
-template <>
 Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call) {
     CO_TRY(Served* const disk, diskOf(request.service));
     const bool for_server = call.peer.role == net::Role::kServer; // repair
@@ -26,9 +25,7 @@ Task<Result<ReadBlock::Reply>> Service::handle(ReadBlock request, Call& call) {
     if (for_server) disk->background.done();
     CO_TRY(Pages read, std::move(pages));
     call.out = std::move(read.data);
-    ReadBlock::Reply reply;
-    reply.sums = std::move(read.sums);
-    co_return reply;
+    co_return ReadBlock::Reply{std::move(read.sums)};
 }
 
 } // namespace skua::blocks

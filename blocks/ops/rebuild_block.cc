@@ -13,7 +13,7 @@ namespace {
 Result<> check(const RebuildBlock& r) {
     if (r.data < 1 || r.data > kMaxData || r.parity > kMaxParity || r.index >= r.data + r.parity)
         return Error(Code::Invalid, "no such place in a span");
-    if (r.length == 0 || r.length % kPage != 0 || r.length > kMaxBlock) return Error(Code::Invalid, "an impossible length");
+    if (!possibleLength(r.length)) return Error(Code::Invalid, "an impossible length");
     if (r.sources.size() > kMaxData + kMaxParity) return Error(Code::Invalid, "too many sources");
     u64 seen = 0;
     for (const RebuildSource& s : r.sources) {
@@ -24,41 +24,47 @@ Result<> check(const RebuildBlock& r) {
     return Ok{};
 }
 
+// Where the bytes of the new block come from.
+struct Sources {
+    net::Transport& transport;
+    ReadKey key;
+    std::vector<Source> others{};
+    std::optional<Source> old{}; // the block itself, where it still is: it is copied
+};
+
 // `data` right sources for this piece, those that failed before last of all; false: there are no more.
-Task<bool> gather(net::Transport& transport, std::vector<Source>& sources, const RebuildBlock& r, u32 offset, u32 length,
-                  ReadKey key) {
+Task<bool> gather(Sources& sources, const RebuildBlock& r, u32 offset, u32 length) {
     u32 right = 0;
     std::vector<Source*> order; // one that failed may have had a single bad page
     for (const bool failed : {false, true})
-        for (Source& s : sources)
+        for (Source& s : sources.others)
             if (s.failed == failed) order.push_back(&s);
-    for (Source& s : sources) s.right = false;
+    for (Source& s : sources.others) s.right = false;
     for (std::size_t next = 0; right < r.data;) {
         TaskGroup reads;
         u32 begun = 0;
         for (; next < order.size() && right + begun < r.data; next++) {
-            reads.spawn(readSource(transport, *order[next], key, offset, length));
+            reads.spawn(readSource(sources.transport, *order[next], sources.key, offset, length));
             begun++;
         }
         if (begun == 0) co_return false;
         co_await reads.all();
-        right = static_cast<u32>(std::ranges::count_if(sources, &Source::right));
+        right = static_cast<u32>(std::ranges::count_if(sources.others, &Source::right));
     }
     co_return true;
 }
 
 // [offset, offset + length) of the block; none: too few sources can be read.
-Task<Buffer> make(net::Transport& transport, std::vector<Source>& sources, std::optional<Source>& old, const RebuildBlock& r,
-                  u32 offset, u32 length, ReadKey key) {
-    if (old && !old->failed) {
-        co_await readSource(transport, *old, key, offset, length);
-        if (old->right) co_return std::move(old->bytes);
+Task<Buffer> make(Sources& sources, const RebuildBlock& r, u32 offset, u32 length) {
+    if (sources.old && !sources.old->failed) {
+        co_await readSource(sources.transport, *sources.old, sources.key, offset, length);
+        if (sources.old->right) co_return std::move(sources.old->bytes);
     }
-    const bool enough = co_await gather(transport, sources, r, offset, length, key);
+    const bool enough = co_await gather(sources, r, offset, length);
     if (!enough) co_return Buffer{};
     std::array<u8*, kMaxData + kMaxParity> cells{};
     u64 have = 0;
-    for (const Source& s : sources) {
+    for (const Source& s : sources.others) {
         if (!s.right) continue;
         cells[s.from.index] = s.bytes.data();
         have |= 1ull << s.from.index;
@@ -71,15 +77,10 @@ Task<Buffer> make(net::Transport& transport, std::vector<Source>& sources, std::
 
 Task<Result<Stored>> rebuild(Service& service, Served& disk, const RebuildBlock& r, u64 owner) {
     Store& store = *disk.store;
-    net::Transport& transport = *service.transport();
-    const ReadKey key = readKeyOf(service.readKeyKey(), r.id.content);
-    std::vector<Source> sources;
-    std::optional<Source> old; // the block itself, where it still is: it is copied
+    Sources sources{.transport = *service.transport(), .key = readKeyOf(service.readKeyKey(), r.id.content)};
     for (const RebuildSource& s : r.sources) {
-        Source source;
+        Source& source = s.index == r.index ? sources.old.emplace() : sources.others.emplace_back();
         source.from = s;
-        if (s.index == r.index) old = std::move(source);
-        else sources.push_back(std::move(source));
     }
     CO_TRY(const bool whole, co_await store.writer().open(r.id, r.length, owner));
     for (u32 offset = 0; !whole && offset < r.length; offset += kMaxPiece) {
@@ -87,8 +88,8 @@ Task<Result<Stored>> rebuild(Service& service, Served& disk, const RebuildBlock&
         // The permit bounds the memory of the sources. It is returned before the write, which may hang.
         co_await service.rebuilds().acquire();
         Buffer made;
-        if (!service.stopping()) made = co_await make(transport, sources, old, r, offset, length, key);
-        for (Source& s : sources) s.bytes = Buffer();
+        if (!service.stopping()) made = co_await make(sources, r, offset, length);
+        for (Source& s : sources.others) s.bytes = Buffer();
         service.rebuilds().release();
         if (made.size() == 0 || service.stopping()) {
             store.writer().drop(r.id);
@@ -127,12 +128,10 @@ Task<Result<Receipt>> Service::rebuildHere(RebuildBlock request, u64 owner) {
     co_return co_await receiptOf(*disk, request.id, *stored, false);
 }
 
-template <>
 Task<Result<RebuildBlock::Reply>> Service::handle(RebuildBlock request, Call& call) {
     if (call.peer.role != net::Role::kServer) co_return Error(Code::Denied, "only servers repair");
-    RebuildBlock::Reply reply;
-    CO_TRY(reply.receipt, co_await rebuildHere(std::move(request), call.peer.connection));
-    co_return reply;
+    CO_TRY(const Receipt receipt, co_await rebuildHere(std::move(request), call.peer.connection));
+    co_return RebuildBlock::Reply{receipt};
 }
 
 } // namespace skua::blocks

@@ -3,13 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
-Task<Result<Troubles::Reply>> Service::handle(Troubles request, Call& call) {
-    (void)request;
-    (void)call;
-    Troubles::Reply reply;
-    reply.troubles = troubles();
-    co_return reply;
-}
+Task<Result<Troubles::Reply>> Service::handle(Troubles, Call&) { co_return Troubles::Reply{troubles()}; }
 
 } // namespace skua::blocks

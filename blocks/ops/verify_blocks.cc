@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<VerifyBlocks::Reply>> Service::handle(VerifyBlocks request, Call& call) {
     constexpr u32 kListed = 64;
     if (call.peer.role != net::Role::kServer) co_return Error(Code::Denied, "only servers and administrators verify disks");

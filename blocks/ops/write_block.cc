@@ -3,7 +3,6 @@
 
 namespace skua::blocks {
 
-template <>
 Task<Result<WriteBlock::Reply>> Service::handle(WriteBlock request, Call& call) {
     CO_TRY(Served* const disk, forWriting(request.service, request.incarnation));
     if (!wholePages(call.in, request.sums))

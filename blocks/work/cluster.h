@@ -20,7 +20,6 @@ public:
     net::GroupCaller& shards() { return shards_; }
     // The reference stays valid, but the content may change during any co_await.
     const registry::ClusterMap& map() const { return map_; }
-    const std::map<u32, net::Address>& servers() const { return servers_; }
     // Where the span's blocks are, in their order. Bad ones come last: parts of them may be right, and sums tell which.
     std::vector<RebuildSource> sourcesOf(const SpanRecord& span) const;
     void setMap(registry::ClusterMap map);

@@ -30,7 +30,6 @@ struct WorkOptions {
     u64 ask_again_ns = 0;
     // How long a block stays after the shard's word that no commit can name it any more: a day, and time to write it anew.
     u64 unclaimed_ns = 30 * kHour;
-    bool repairs = true;        // takes blocks that spans miss, and writes them again
     u64 repair_bytes_per_s = 0; // of each disk; 0: no limit besides that of background.h
 };
 

@@ -19,7 +19,7 @@ void Workers::start() {
     context_.ring.spawn(registry::followKeys(
         cluster_.registry(), context_.service.gate(), [this] { keys_.update(); }, [this] { return stopping_.isSet(); }));
     context_.ring.spawn(finder_.find());
-    if (options_.repairs) context_.ring.spawn(repair_.repair(rebalance_));
+    context_.ring.spawn(repair_.repair(rebalance_));
 }
 
 void Workers::stop() {
