@@ -110,7 +110,7 @@ struct GetMoves {
     };
 };
 
-// --- adoption: a shard that has lost its recent past takes back blocks that have moved since (shard/repair/adoption.h) ---
+// --- adoption: a shard that has lost its recent past takes back blocks that have moved since (shard/ops/adopt_blocks.cc) ---
 
 inline constexpr u32 kMostOffered = 1'024; // blocks in one request
 struct OfferedBlock {

@@ -1,7 +1,6 @@
 // RebuildBlock: a block of a span is made anew from others of it, or copied from where it is, and is durable when the receipt
 // says so.
 #include <algorithm>
-#include <bit>
 #include "blocks/service.h"
 #include "blocks/source.h"
 #include "core/data/erasure.h"

@@ -1,5 +1,5 @@
 // Adopter: offers the blocks of one disk that no shard has confirmed yet, so that shards that have lost their recent past can
-// take back blocks that have moved since (shard/repair/adoption.h).
+// take back blocks that have moved since (shard/ops/adopt_blocks.cc).
 //
 // After a restore that means all blocks of the disk (Unsettled::unsettleAll), and otherwise the few that were written just before
 // the server started. Blocks that a shard may still want are offered again, less and less often.

@@ -120,7 +120,7 @@ Result<> replaceBlock(Context& ctx, const ReplaceBlock& op) {
     blocks[op.index] = op.block;
     rows.setBlocks(*span, blocks);
     rows.finish();
-    letWait(ctx, op.content, replaced, geometry::blockLength(span->geometry, span->length));
+    deferErasure(ctx, op.content, replaced, geometry::blockLength(span->geometry, span->length));
     return Ok{};
 }
 

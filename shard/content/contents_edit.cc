@@ -100,7 +100,7 @@ void handOver(Context& ctx, ContentId content, const std::vector<SpanRecord>& go
         left.front().repeats = false;
         rows.put(left.front());
     }
-    letWait(ctx, content, replaced, bytes);
+    deferErasure(ctx, content, replaced, bytes);
 }
 
 // Returns by how many bytes the spans with data have grown, modulo 2^64.

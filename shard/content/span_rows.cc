@@ -39,7 +39,7 @@ std::vector<SpanRecord> rowsOfBlocks(const store::Reader& rows, ContentId conten
     return found;
 }
 
-void letWait(Context& ctx, ContentId content, const std::vector<BlockRef>& blocks, u64 bytes) {
+void deferErasure(Context& ctx, ContentId content, const std::vector<BlockRef>& blocks, u64 bytes) {
     if (blocks.empty()) return;
     constexpr std::size_t kPerRow = 128;
     Wall since = ctx.now.wall;

@@ -55,7 +55,7 @@ private:
 // The rows that show a part of the blocks of `s`, in order.
 std::vector<SpanRecord> rowsOfBlocks(const store::Reader&, ContentId, const SpanRecord& s);
 // No row has these blocks any more. They stay readable for kSafeAge, then become garbage.
-void letWait(Context&, ContentId, const std::vector<BlockRef>& blocks, u64 bytes);
+void deferErasure(Context&, ContentId, const std::vector<BlockRef>& blocks, u64 bytes);
 
 // The blocks of a span that are somewhere.
 inline void addPresent(const SpanRecord& s, std::vector<BlockRef>& to) {

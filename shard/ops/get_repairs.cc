@@ -1,5 +1,4 @@
 // GetRepairs: which disks the rows refer to. The rest of the answer is the leader's memory (repairs.h).
-#include <algorithm>
 #include "shard/ops/apply.h"
 
 namespace skua::shard {

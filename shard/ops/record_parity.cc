@@ -25,7 +25,7 @@ Result<RecordParity::Reply> apply(Context& ctx, const RecordParity& op) {
     SpanRowsOf rows(ctx, op.content);
     rows.setBlocks(span, blocks, /*checked=*/true);
     rows.finish();
-    letWait(ctx, op.content, dropped, dropped.size() * geometry::blockLength(span.geometry, span.length));
+    deferErasure(ctx, op.content, dropped, dropped.size() * geometry::blockLength(span.geometry, span.length));
     return reply;
 }
 

@@ -243,7 +243,7 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
                       whyOf(span->blocks[*index], disks));
             at = queue_.erase(at);
             overdue_.erase(place);
-            underWay_[place] = {taker.service, Age{now.value + kTaskNs}, {}};
+            underWay_[place] = {Age{now.value + kTaskNs}, {}};
             out.push_back({place.content, *span, *index, taker.service});
         }
         const bool end = at == queue_.end() || at->first != spare;

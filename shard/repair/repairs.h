@@ -77,7 +77,6 @@ private:
     };
     using Queued = std::pair<u8, Place>; // how many more blocks the span can lose; where it is
     struct Task {
-        BlockServiceId by;
         Age until;
         BlockServiceId from; // 0: a repair; else a healthy block moves
     };

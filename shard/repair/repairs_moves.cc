@@ -5,7 +5,6 @@
 // the full disks would look full for so long, and too much would move.
 #include <algorithm>
 #include "core/base/log.h"
-#include "core/base/probe.h"
 #include "core/data/geometry.h"
 #include "shard/repair/candidates.h"
 #include "shard/repair/repairs.h"
@@ -83,7 +82,7 @@ bool Repairs::moveOne(const store::Reader& rows, const Disks& disks, const MoveT
         log::info("rebalance content={} offset={} block={} from={} to={} why=\"disk {} is {}% full, disk {} {}%\"",
                   key.content.value, key.offset, *index, from.service.value, taker.service.value, from.service.value,
                   from.percent, taker.service.value, taker.percent);
-        underWay_[place] = {taker.service, Age{search.now.value + kMoveNs}, from.service};
+        underWay_[place] = {Age{search.now.value + kMoveNs}, from.service};
         search.moves.push_back({key.content, span, *index, taker.service});
         found = true;
         return false;

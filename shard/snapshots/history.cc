@@ -54,7 +54,7 @@ public:
 
     // A reader of the current file may still know these blocks, so they wait.
     void finish() {
-        for (const auto& [content, freed] : freed_) letWait(ctx_, content, freed.blocks, freed.bytes);
+        for (const auto& [content, freed] : freed_) deferErasure(ctx_, content, freed.blocks, freed.bytes);
     }
 
 private:
