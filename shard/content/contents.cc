@@ -324,4 +324,5 @@ void erasePastsOf(Context& ctx, InodeId inode) {
     }
     if (pasts.size() == kPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kDyingInode, inode.value);
 }
+
 } // namespace skua::shard::contents

@@ -10,7 +10,6 @@
 #include "shard/snapshots/view.h"
 
 namespace skua::shard {
-
 namespace {
 
 constexpr std::size_t kKeysAtOnce = 512;
