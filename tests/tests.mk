@@ -9,7 +9,7 @@
 UNIT_SOURCES := $(sort $(shell find tests/unit -name '*_test.cc'))
 unitProgram = $(O)/tests/unit/$(basename $(notdir $(1)))
 UNIT_TESTS := $(foreach s,$(UNIT_SOURCES),$(call unitProgram,$(s)))
-SUPPORT_SOURCES := $(wildcard tests/unit/support/*.cc)
+SUPPORT_SOURCES := $(wildcard tests/unit/support/*.cc tests/common/*.cc)
 TOOL_SOURCES := $(wildcard tests/tools/*.cc)
 SIM := $(O)/tests/skua-sim
 SCALE := $(O)/tests/skua-scale
@@ -27,7 +27,7 @@ unoptimisedTests = $(eval $(call compiledWith,$(O),$(call objects,$(1)),$(2),-O0
 CORE_TESTS := $(filter tests/unit/core/% tests/unit/s3/%,$(UNIT_SOURCES))
 CLIENT_TESTS := $(filter tests/unit/client/% tests/unit/fuse/%,$(UNIT_SOURCES)) tests/unit/support/client_world.cc \
     tests/tools/block_refs.cc tests/tools/protocol.cc
-BUSY_SUPPORT := $(wildcard tests/unit/support/group_world*.cc) tests/unit/support/seeded_bytes.cc # These compute much, so they are optimised.
+BUSY_SUPPORT := $(wildcard tests/unit/support/group_world*.cc tests/common/*.cc) tests/unit/support/seeded_bytes.cc # These compute much, so they are optimised.
 $(call unoptimisedTests,$(CORE_TESTS),tests/precompiled/core_tests.h)
 $(call unoptimisedTests,$(CLIENT_TESTS),tests/precompiled/client_tests.h)
 $(call unoptimisedTests,$(filter-out $(CORE_TESTS) $(CLIENT_TESTS) $(BUSY_SUPPORT),$(UNIT_SOURCES) $(SUPPORT_SOURCES)),tests/precompiled/server_tests.h)

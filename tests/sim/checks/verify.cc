@@ -5,10 +5,10 @@
 #include "cdc/schema.h"
 #include "cdc/state.h"
 #include "registry/state.h"
-#include "shard/check/invariants.h"
 #include "shard/content/contents.h"
 #include "shard/content/small_contents.h"
 #include "shard/snapshots/rows.h"
+#include "tests/common/shard_invariants.h"
 
 namespace skua::sim {
 

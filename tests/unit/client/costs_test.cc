@@ -213,9 +213,10 @@ TEST(Costs, CheckingSmallFilesTakesNoScanForEachAndStillFindsStraySpans) {
     hole.hole_length = kPage;
     shard::SpanRows::put(rows, {ContentId::make(kStray, {0}), 0}, hole);
     const CountedScans counted(rows);
-    std::string cursor;
-    std::vector<std::string> problems, facts;
-    ASSERT_TRUE(shard::invariants::checkPart(counted, cursor, 2 * kFiles, problems, facts));
+    const auto part = shard::invariants::checkPart(counted, {}, 2 * kFiles);
+    ASSERT_TRUE(part);
+    const std::vector<std::string>& problems = part->problems;
+    const std::vector<std::string>& facts = part->facts;
     EXPECT_EQ(facts.size(), kFiles);
     ASSERT_EQ(problems.size(), 1u);
     EXPECT_NE(problems[0].find(std::to_string(InodeId::make(InodeType::kFile, kStray, {0}).value)), std::string::npos);

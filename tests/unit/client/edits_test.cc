@@ -2,8 +2,8 @@
 #include "client/data/edit.h"
 #include "client/data/ranges.h"
 #include "client/space/space.h"
-#include "shard/check/invariants.h"
 #include "shard/space/reclaim.h"
+#include "tests/common/shard_invariants.h"
 #include "tests/unit/support/client_world.h"
 
 namespace skua::test {

@@ -4,7 +4,7 @@
 #include "client/data/edit.h"
 #include "client/data/folds.h"
 #include "client/tree/policy.h"
-#include "shard/check/invariants.h"
+#include "tests/common/shard_invariants.h"
 #include "tests/unit/support/keyed_client.h"
 
 namespace skua::test {

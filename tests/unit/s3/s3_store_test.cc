@@ -4,9 +4,9 @@
 #include "core/data/name_order.h"
 #include "s3/store/multipart.h"
 #include "s3/store/walk.h"
-#include "shard/check/invariants.h"
 #include "shard/content/uploads.h"
 #include "shard/names/order.h"
+#include "tests/common/shard_invariants.h"
 #include "tests/unit/support/keyed_client.h"
 
 namespace skua::test {

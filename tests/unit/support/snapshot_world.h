@@ -1,9 +1,9 @@
 // SnapshotWorld: a World with the volume /v, whose disks erase what the shards give up.
 #pragma once
 
-#include "shard/check/invariants.h"
 #include "shard/snapshots/rows.h"
 #include "tests/common/diary.h"
+#include "tests/common/shard_invariants.h"
 #include "tests/unit/support/keyed_client.h"
 
 namespace skua::test {
