@@ -4,8 +4,8 @@
 //   level 2, ready 2 ── every server knows level 4, for ten minutes or until an administrator says so ──► level 4, ready 2
 //   level 4, ready 2 ── the folders of every server have format 4, so that no earlier release opens them ──► level 4, ready 4
 //
-// Then the leader of each group lets it rise (raft/replica/replica.cc). A server that is away, or runs an earlier release, stops
-// both steps; one that is gone for good stops them until it is replaced, or its disks are confirmed dead.
+// Then the leader of each group lets it rise (raft/replica/leadership.cc). A server that is away, or runs an earlier release,
+// stops both steps; one that is gone for good stops them until it is replaced, or its disks are confirmed dead.
 #pragma once
 
 #include <map>

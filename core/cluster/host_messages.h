@@ -69,7 +69,7 @@ struct GroupSummary {
     std::vector<ShardId> crowded{}; // the coordinator puts no new directories there
     FIELDS(group, level, shards, garbage, repairs, inodes, crowded)
 };
-// Since the process started (raft/host/admission.h).
+// Since the process started (raft/shared/admission.h).
 struct RequestCounts {
     u64 admitted = 0;
     u64 refused = 0; // Busy, before they were looked at

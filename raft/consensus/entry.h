@@ -13,7 +13,7 @@ enum class EntryKind : u8 {
     kCommand = 1, // a request: apply()
     kFormat = 2,  // the group's first: Format
     kMembers = 3, // who is in the group from here on: Members (group_messages.h)
-    kLevel = 4,   // the group's level from here on: LevelRow; only where every member knows it (Replica::raiseLevel)
+    kLevel = 4,   // the group's level from here on: LevelRow; only where every member knows it (Leadership::raiseLevel)
 };
 
 struct Entry {

@@ -73,6 +73,8 @@ public:
     const Member& self() const { return options_.self; }
     const GroupLog& log() const { return log_; }
     const Members& members() const { return log_.members(); }
+    // It is the only voter. (A learner that has only begun knows of no voters, but there are some.)
+    bool alone() const { return members().voters.size() == 1 && members().votes(options_.self); }
     Index committed() const { return commit_; }
     // What the latest leader has called committed, also if this log does not have it yet.
     Index knownCommitted() const { return std::max(commit_, told_.committed); }
@@ -176,7 +178,6 @@ private:
     void on(const GroupMessage&, KeepEntries&);
 
     // roles (group_vote.cc)
-    bool alone() const { return members().voters.size() == 1 && members().votes(options_.self); }
     bool fit() const { return !needsRows_ && (mayLead_ || alone()); }
     // Who is not fit stands when nobody else has led for long: perhaps only its log has what was committed. It
     // leads as a caretaker: brings another one up to date, and hands over.

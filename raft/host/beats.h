@@ -7,34 +7,27 @@
 #include <deque>
 #include <map>
 #include <vector>
-#include "raft/host/peer_messages.h"
+#include "raft/replica/replica.h"
 
 namespace skua::raft {
 
 class Beats {
 public:
-    // `process`: drawn when this process started, so that answers to an earlier one are recognised.
-    explicit Beats(u64 process) : process_(process) {}
+    Beats(const Replicas& groups, Shared& shared) : groups_(groups), shared_(shared) {}
 
-    bool due(Monotonic now) const { return now >= nextAt_; }
-    void next(Monotonic at) { nextAt_ = at; }
-    // The beat for `to`; `led`: the groups that we lead and of which it has a member.
-    Beat beat(ServerId to, std::vector<Led> led, Monotonic now);
-
-    struct Followed {
-        Led led;
-        bool follows = false; // false: the group has to speak to that host itself
-    };
-    // What the answer to a beat says of each group in that beat, which was sent at `answer.sent`. Nothing: it is late, or names
-    // no group; then the next beat lists them.
-    std::vector<Followed> heard(ServerId from, const Heard& answer, Monotonic now);
+    // Sends a beat to every host that has a member of a group that we lead, once in `period_ns`.
+    void tick(Monotonic now, u64 period_ns);
+    void answer(Moment now, const Member& from, const Beat& beat, Effects& out);
+    // Renews the leases of the groups in which that host follows us. The other groups speak to it themselves.
+    void heard(Moment now, const Member& from, const Heard& answer, Effects& out);
 
 private:
     struct Pair { // this process and another one
         bool list = false;
         std::deque<std::pair<Monotonic, std::vector<Led>>> sent;
     };
-    const u64 process_;
+    const Replicas& groups_;
+    Shared& shared_;
     std::map<ServerId, Pair> pairs_;
     Monotonic nextAt_;
 };

@@ -21,6 +21,17 @@ bool isEmpty(const store::Reader& rows, const std::string& prefix) {
     rows.forgive();
     return empty;
 }
+
+// Empties the list, and has the loops do the work of all that were in it.
+template <class Worker>
+void workOnLoops(GroupLoops& loops, std::vector<Worker*>& list, Moment now, Effects& out) {
+    if (list.empty()) return;
+    const std::vector<Worker*> due = std::exchange(list, {});
+    std::vector<GroupLoops::Work> work;
+    for (Worker* one : due) work.push_back(one->work(now));
+    loops.spread(work);
+    for (Worker* one : due) one->workDone(now, out);
+}
 } // namespace
 
 Replica* Server::replicaOf(GroupId id) {
@@ -31,40 +42,35 @@ Replica* Server::replicaOf(GroupId id) {
     return (groups_[id] = std::make_unique<Replica>(id, std::move(machine), shared_)).get();
 }
 
-Replica* Server::find(GroupId id) const {
-    auto at = groups_.find(id);
-    return at == groups_.end() ? nullptr : at->second.get();
-}
-
 // --- start ------------------------------------------------------------------------------------------------------
 
 void Server::recover(RecordKind kind, GroupId group, std::string_view payload) {
-    if (Replica* g = replicaOf(group)) g->takeRecord(kind, payload);
+    if (Replica* g = replicaOf(group)) g->log().takeRecord(kind, payload);
 }
 
 void Server::setTrouble(GroupId group, std::string why) {
-    if (Replica* g = replicaOf(group)) g->setTrouble(std::move(why));
+    if (Replica* g = replicaOf(group)) g->log().stop(std::move(why));
 }
 
 void Server::setTroubleOfAll(const std::string& why) {
     damaged_ = true;
     discover();
     for (auto& [_, g] : groups_)
-        if (g->trouble().empty()) g->setTrouble(why);
+        if (g->log().trouble().empty()) g->log().stop(why);
 }
 
 bool Server::othersHaveAll() const {
     // A group that has neither rows nor its first entry does not know its members, and nothing of it could be applied.
     const store::Kv& rows = shared_.loops.mainRows();
     const auto dispensable = [&](const auto& g) {
-        return g.second->voters() > 1 || (g.second->voters() == 0 && isEmpty(rows, prefixOf(g.first)));
+        return g.second->log().voters() > 1 || (g.second->log().voters() == 0 && isEmpty(rows, prefixOf(g.first)));
     };
     return groups_.empty() ? isEmpty(rows, {}) : std::ranges::all_of(groups_, dispensable);
 }
 
 std::string Server::firstTrouble() const {
     for (const auto& [_, g] : groups_)
-        if (!g->trouble().empty()) return g->trouble();
+        if (!g->log().trouble().empty()) return g->log().trouble();
     return {};
 }
 
@@ -148,78 +154,29 @@ void Server::lookAtArrived(Moment now, Effects& out) {
     std::vector<std::size_t> queued(shared_.loops.count()); // reads
     while (auto asked = admission.next(shared_.replies.bytes() - before, shared_.load.hold())) {
         shared_.load.look(asked->lane);
-        const Replica* g = shared_.loops.several() ? find(asked->request.group) : nullptr;
-        const std::size_t had = g ? g->queuedReads() : 0;
+        Replica* g = shared_.loops.several() ? find(asked->request.group) : nullptr;
+        const std::size_t had = g ? g->requests().queuedReads() : 0;
         request(now, asked->token, asked->from, std::move(asked->request), out, std::move(asked->also));
-        if (!g || g->queuedReads() <= had || ++queued[loopOf(g->id())] < kQueuedReads) continue;
-        readOnLoops(now, out);
+        if (!g || g->requests().queuedReads() <= had || ++queued[loopOf(g->id())] < kQueuedReads) continue;
+        workOnLoops(shared_.loops, shared_.querying, now, out);
         std::ranges::fill(queued, 0);
     }
     shared_.load.look(Admission::Lane::kSteps);
 }
 
 void Server::request(Moment now, u64 token, const From& from, net::GroupRequest&& request, Effects& out, std::vector<u64> also) {
-    if (Replica* g = find(request.group)) return g->ask(now, token, from, std::move(request), std::move(also), out);
+    if (Replica* g = find(request.group)) return g->requests().ask(now, {token, from, std::move(request), std::move(also)}, out);
     const Error not_here(Code::Unavailable, "the group is not here, or not formatted yet");
     shared_.replies.give(token, also, {}, not_here, {}, out);
 }
 
 void Server::heard(Moment now, GroupId group, u64 token, const Result<std::string>& answer, Effects& out) {
-    if (Replica* g = find(group)) g->heard(now, token, answer, out);
+    if (Replica* g = find(group)) g->leadership().heard(now, token, answer, out);
 }
 
 void Server::fetched(Moment now, GroupId group, u64 number, Effects& out) {
     if (Replica* g = find(group)) g->fetched(now, number, out);
     lookAtTouched(now, out);
-}
-
-void Server::hostRequest(Moment now, u64 token, std::string_view body, Effects& out) {
-    auto say = [&](Result<std::string> reply) { out.host_replies.push_back({token, std::move(reply)}); };
-    HostRequest request;
-    if (!wire::decode(body, request)) return say(Error(Code::Invalid, "the host request does not decode"));
-    if (std::holds_alternative<HostStatus>(request)) {
-        HostStatus::Reply status;
-        status.groups = this->status(now);
-        status.self = {shared_.self.server, shared_.options.store};
-        status.name = shared_.options.name;
-        status.low = shared_.low;
-        const Admission::Counters& counters = admission().counters();
-        status.requests = {counters.admitted, counters.refused, counters.joined, admission().queued()};
-        return say(wire::encode(status));
-    }
-    if (std::holds_alternative<HostTroubles>(request)) {
-        HostTroubles::Reply reply;
-        reply.troubles = troubles();
-        return say(wire::encode(reply));
-    }
-    if (auto* format = std::get_if<Format>(&request)) {
-        Replica* g = replicaOf(format->group);
-        if (!g) return say(Error(Code::Invalid, "no group of this host"));
-        return g->format(now, token, std::move(*format), out);
-    }
-    auto of = [&](GroupId group, auto&& act) -> Error {
-        Replica* g = find(group);
-        return g ? act(*g) : Error(Code::Unavailable, "the group is not here");
-    };
-    Error refused;
-    if (auto* change = std::get_if<ChangeGroup>(&request))
-        refused = of(change->group, [&](Replica& g) { return g.change(now, *change, out); });
-    else if (auto* move = std::get_if<MoveLeader>(&request))
-        refused = of(move->group, [&](Replica& g) { return g.moveLeader(now, move->to, out); });
-    else if (auto* recover = std::get_if<RecoverGroup>(&request))
-        refused = recover->damaged ? mendLog(recover->check, out)
-                                   : of(recover->group, [&](Replica& g) { return g.recover(now, recover->check, out); });
-    if (refused.code == Code::Ok) return say(std::string());
-    say(std::move(refused));
-}
-
-Error Server::mendLog(bool check, Effects& out) const {
-    if (!damaged_) return {Code::Invalid, "the log of this server is not damaged; run the command without --damaged"};
-    for (const auto& [_, g] : groups_)
-        if (g->voters() > 1)
-            return {Code::NotPermitted, "groups of this server have other members; use the copy of one of those"};
-    out.mend_log = !check;
-    return {};
 }
 
 void Server::setTrouble(const std::string& what, std::string text) {
@@ -231,33 +188,18 @@ std::vector<std::string> Server::troubles() const {
     std::vector<std::string> all;
     for (const auto& [_, text] : shared_.troubles) all.push_back(text);
     for (const auto& [_, g] : groups_)
-        for (const auto& [what, text] : g->troubles()) all.push_back(text);
+        for (const auto& [what, text] : g->leadership().troubles()) all.push_back(text);
     return all;
 }
 
 // --- turns --------------------------------------------------------------------------------------------------------
 
 void Server::applyOnLoops(Moment now, Effects& out) {
-    while (!shared_.applying.empty()) {
-        const std::vector<Replica*> due = std::exchange(shared_.applying, {});
-        std::vector<GroupLoops::Work> work;
-        for (Replica* g : due) work.push_back(g->entriesToApply());
-        shared_.loops.spread(work);
-        for (Replica* g : due) g->entriesApplied(now, out);
-    }
-}
-
-void Server::readOnLoops(Moment now, Effects& out) {
-    if (shared_.querying.empty()) return;
-    const std::vector<Replica*> due = std::exchange(shared_.querying, {});
-    std::vector<GroupLoops::Work> work;
-    for (Replica* g : due) work.push_back(g->readsToAnswer(now));
-    shared_.loops.spread(work);
-    for (Replica* g : due) g->readsAnswered(now, out);
+    while (!shared_.applying.empty()) workOnLoops(shared_.loops, shared_.applying, now, out);
 }
 
 void Server::lookAtTouched(Moment now, Effects& out) {
-    for (Replica* g : std::exchange(shared_.touched, {})) g->rowsTouched(now, out);
+    for (Leadership* one : std::exchange(shared_.touched, {})) one->rowsTouched(now, out);
 }
 
 void Server::catchUp(Moment now, Effects& out) {
@@ -279,7 +221,7 @@ void Server::flush(Moment now, Effects& out, u64 most_writes) {
         lookAtTouched(now, out);
     }
     lookAtArrived(now, out);
-    readOnLoops(now, out);
+    workOnLoops(shared_.loops, shared_.querying, now, out);
     for (Replica* g : std::exchange(shared_.active, {})) g->endTurn(now, out);
     if (shared_.kept > shared_.options.keep_total_bytes) keepWithinTotal(now, out);
     if (const u64 write = shared_.log.next(most_writes, out.log); write != 0) {
@@ -287,8 +229,8 @@ void Server::flush(Moment now, Effects& out, u64 most_writes) {
         busyAt_ = now.monotonic;
     }
     const auto offer = [this](GroupId group, const Member& to) {
-        const Replica* g = find(group);
-        return g ? g->offerRows(to) : std::nullopt;
+        Replica* g = find(group);
+        return g ? g->recovery().offerTo(to) : std::nullopt;
     };
     shared_.sender.offer(now, shared_.random, offer, shared_.frames);
     shared_.frames.take(shared_.self, now.wall, shared_.low, out.frames);
@@ -302,9 +244,9 @@ void Server::tick(Moment now, Effects& out) {
     }
     shared_.hosts.tick(now);
     for (auto& [_, g] : groups_) g->lookAtHost(now, out);
-    beat(now);
+    beats_.tick(now.monotonic, beatNs(now.monotonic));
     for (const RowsSender::Ended& ended : shared_.sender.giveUp(now.monotonic))
-        if (Replica* g = find(ended.group)) (void)g->step(now, SnapshotEnded{ended.to}, out);
+        if (Replica* g = find(ended.group)) g->step(now, SnapshotEnded{ended.to}, out);
     const auto self = [this](GroupId group) {
         const Replica* g = find(group);
         return g && g->group() ? g->group()->self() : Member{};
@@ -319,7 +261,8 @@ void Server::freeLeftGroups(Moment now, const registry::ClusterMap& map, Effects
         if (!g) continue;
         const bool whole = row.formatted && row.members.size() >= map.replicas;
         const Index configuration{whole ? row.configuration : 0};
-        g->freeIfLeft(now, {row.members, row.learners}, configuration, map.local ? kFreeLeftLocalNs : kFreeLeftNs, out);
+        g->recovery().freeIfLeft(now, {row.members, row.learners}, configuration, map.local ? kFreeLeftLocalNs : kFreeLeftNs,
+                                 out);
     }
 }
 
@@ -352,7 +295,7 @@ void Server::keepWithinTotal(Moment now, Effects& out) {
             if (n == most.size() || level >= most[n].first) break;
         }
         for (const auto& [kept, g] : most)
-            if (kept > level) (void)g->step(now, Keep{level, all}, out);
+            if (kept > level) g->step(now, Keep{level, all}, out);
     }
 }
 
@@ -367,57 +310,9 @@ void Server::frame(Moment now, std::string_view body, Effects& out) {
         if (Replica* g = replicaOf(m.group)) g->received(now, std::move(m), out);
     }
     for (SnapshotMessage& m : frame.snapshots) snapshotMessage(now, m, out);
-    if (frame.beat) beaten(now, frame.from, *frame.beat, out);
-    if (frame.heard) renewed(now, frame.from, *frame.heard, out);
+    if (frame.beat) beats_.answer(now, frame.from, *frame.beat, out);
+    if (frame.heard) beats_.heard(now, frame.from, *frame.heard, out);
     lookAtTouched(now, out);
-}
-
-// To every host that has a member of a group that we lead.
-void Server::beat(Moment now) {
-    if (!shared_.beats.due(now.monotonic)) return;
-    shared_.beats.next(Monotonic{now.monotonic.value + toNextMultiple(now.monotonic, beatNs(now.monotonic))});
-    std::map<ServerId, std::vector<Led>> led;
-    for (const auto& [id, g] : groups_) {
-        const Group* group = g->group();
-        if (!group || !group->leads()) continue;
-        for (const auto* list : {&group->members().voters, &group->members().learners})
-            for (const Member& m : *list)
-                if (m != group->self()) led[m.server].push_back({id, group->term()});
-    }
-    for (auto& [server, pairs] : led) shared_.frames.say(server, shared_.beats.beat(server, std::move(pairs), now.monotonic));
-}
-
-void Server::beaten(Moment now, const Member& from, const Beat& b, Effects& out) {
-    if (from.server == shared_.self.server) return;
-    Heard answer{b.process, b.sent, false, {}};
-    auto follows = [&](const Group* g, Term term) {
-        return g && g->leader().server == from.server && g->follows(g->leader(), term);
-    };
-    if (b.listed) {
-        answer.same = true;
-        for (const Led& l : b.led) {
-            Replica* g = find(l.group);
-            if (g && follows(g->group(), l.term)) (void)g->step(now, LeaderHeard{l.term}, out);
-            else answer.differ.push_back(l.group);
-        }
-    } else {
-        std::vector<Led> ours;
-        for (const auto& [id, g] : groups_)
-            if (g->group() && follows(g->group(), g->group()->term())) ours.push_back({id, g->group()->term()});
-        answer.same = hashOf(ours) == b.hash;
-        if (answer.same)
-            for (const Led& l : ours) (void)find(l.group)->step(now, LeaderHeard{l.term}, out);
-    }
-    shared_.frames.say(from.server, std::move(answer));
-}
-
-void Server::renewed(Moment now, const Member& from, const Heard& heard, Effects& out) {
-    for (const auto& [led, follows] : shared_.beats.heard(from.server, heard, now.monotonic)) {
-        Replica* g = find(led.group);
-        if (!g) continue;
-        if (follows) (void)g->step(now, Renewed{from, led.term, heard.sent}, out);
-        else (void)g->step(now, Speak{from}, out);
-    }
 }
 
 void Server::snapshotMessage(Moment now, SnapshotMessage& m, Effects& out) {
@@ -426,31 +321,25 @@ void Server::snapshotMessage(Moment now, SnapshotMessage& m, Effects& out) {
         Replica* g = find(m.group);
         ask->wanted = ask->wanted && g && g->group();
         const auto stream = shared_.sender.asked(now, m, *ask, shared_.frames);
-        if (stream == RowsSender::Stream::kEnded && g) (void)g->step(now, SnapshotEnded{m.from}, out);
+        if (stream == RowsSender::Stream::kEnded && g) g->step(now, SnapshotEnded{m.from}, out);
         if (stream == RowsSender::Stream::kUnreadable) { // another member offers its rows to who asks
-            g->kv().fail();
-            (void)g->readFailed(now, out);
+            g->rows().kv().fail();
+            g->readFailed(now, out);
         }
         return;
     }
     Replica* g = replicaOf(m.group);
-    if (!g || !g->trouble().empty() || m.from.store == shared_.options.store || g->shutOut().contains(m.from.store)) return;
-    if (auto* offer = std::get_if<OfferRows>(&m.body)) g->offered(now, m, *offer, out);
-    else g->gotRows(now, m, std::get<RowsPart>(m.body), out);
+    if (!g || !g->log().trouble().empty() || m.from.store == shared_.options.store || g->log().shutOut().contains(m.from.store))
+        return;
+    if (auto* offer = std::get_if<OfferRows>(&m.body)) g->recovery().offered(now, m, *offer, out);
+    else g->recovery().gotRows(now, m, std::get<RowsPart>(m.body), out);
 }
 
 void Server::rowsFlushed(Moment now, u64 number, Effects& out) {
-    for (const RowsReceiver::Installed& rows : shared_.receiver.flushed(number))
-        if (Replica* g = find(rows.group)) g->installed(now, rows, out);
+    for (const auto& [group, rows] : shared_.receiver.flushed(number)) find(group)->recovery().installed(now, rows, out);
 }
 
 // --- what others want to know -----------------------------------------------------------------------------------------
-
-std::vector<GroupStatus> Server::status(Moment now) const {
-    std::vector<GroupStatus> all;
-    for (const auto& [_, g] : groups_) all.push_back(g->status(now));
-    return all;
-}
 
 std::vector<GroupMembers> Server::ledMembers() const {
     std::vector<GroupMembers> all;
@@ -472,8 +361,7 @@ bool Server::leads(GroupId group) const {
 }
 
 std::size_t Server::ledGroups() const {
-    return static_cast<std::size_t>(
-        std::count_if(groups_.begin(), groups_.end(), [](const auto& g) { return g.second->leading(); }));
+    return static_cast<std::size_t>(std::ranges::count_if(groups_, [](const auto& g) { return g.second->leading(); }));
 }
 
 u32 Server::leastLevel() const {
@@ -490,8 +378,8 @@ std::vector<GroupSummary> Server::summaries() const {
         if (!g->leading()) continue;
         GroupSummary summary{.group = id, .level = g->rows().level()};
         g->rows().machine().summarize(g->rows().reader(), summary);
-        if (!g->kv().failed()) all.push_back(std::move(summary));
-        g->kv().forgive(); // the next request that needs these rows deals with it
+        if (!g->rows().kv().failed()) all.push_back(std::move(summary));
+        g->rows().kv().forgive(); // the next request that needs these rows deals with it
     }
     return all;
 }
@@ -503,38 +391,8 @@ std::map<GroupId, Index> Server::appliedIndexes() const {
 }
 
 std::string Server::voteRow(GroupId group) const {
-    const Replica* g = find(group);
-    return g ? g->voteRow() : std::string();
-}
-
-std::map<GroupId, Index> Server::durableIndexes() const {
-    std::map<GroupId, Index> all;
-    for (const auto& [id, g] : groups_) all[id] = g->durableIndex();
-    return all;
-}
-
-// An entry that was replaced since need not be waited for.
-std::vector<GroupId> Server::lagging(const std::map<GroupId, Index>& indexes) const {
-    std::vector<GroupId> all;
-    for (const auto& [id, index] : indexes) {
-        const Replica* g = find(id);
-        if (g && g->rows().applied().index < std::min(index, g->lastIndex())) all.push_back(id);
-    }
-    return all;
-}
-
-bool Server::keepsLog() const {
-    return std::any_of(groups_.begin(), groups_.end(), [](const auto& g) { return g.second->pastUnknown(); });
-}
-
-std::size_t Server::carrySize(GroupId group) const {
-    const Replica* g = find(group);
-    return g ? g->carrySize() : 0;
-}
-
-bool Server::carry(GroupId group, Index flushed) {
     Replica* g = find(group);
-    return !g || g->carry(flushed);
+    return g ? g->log().voteRow() : std::string();
 }
 
 } // namespace skua::raft

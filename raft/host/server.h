@@ -19,6 +19,7 @@
 #include <memory>
 #include <string>
 #include <vector>
+#include "raft/host/beats.h"
 #include "raft/replica/replica.h"
 
 namespace skua::registry {
@@ -52,7 +53,7 @@ public:
 
     // --- start: every record that the log has, in order, then begin() ------------------------------------
     void recover(RecordKind kind, GroupId group, std::string_view payload);
-    // A group whose log lost what it promised: it stays down and says why.
+    // A group that is not open yet, and whose log lost what it promised: it stays down and says why.
     void setTrouble(GroupId group, std::string why);
     // The same for every group that is in the log or has rows: nothing can be appended to a damaged log.
     void setTroubleOfAll(const std::string& why);
@@ -86,7 +87,7 @@ public:
     // Something that `skua status` shows of this process until it is set to an empty text. `what` tells them apart.
     void setTrouble(const std::string& what, std::string text);
     std::vector<std::string> troubles() const; // those, and what the machines of groups that we lead have to say
-    // The folder of every server of the cluster has this level: groups that we lead rise to it (Replica::raiseLevel).
+    // The folder of every server of the cluster has this level: groups that we lead rise to it (Leadership::raiseLevel).
     void setReadyLevel(u32 level) { shared_.readyLevel = std::max(shared_.readyLevel, level); }
     u32 leastLevel() const; // of the groups that we lead; 0: none
     // Of the groups that we lead, for the registry. Empty below the level at which every server knows them.
@@ -110,23 +111,9 @@ public:
     std::vector<GroupStatus> status(Moment now) const;
     std::map<GroupId, Index> appliedIndexes() const;
 
-    // --- the log's old segments: log_cut.h asks -------------------------------------------------------------
-    // A group that has applied what old segments hold, and whose rows are flushed, needs nothing of them but its vote, which
-    // stands at the head of each segment. One that cannot apply (it lacks its majority, or its rows, or has stopped) has entries
-    // that only the log has. These are written again, all from the first that the rows lack to the last, as kCarried. They stand
-    // together in the log, at a place where the group's log is exactly so: a start takes all of them or none, and does not care
-    // whether the old ones are still there.
     std::string voteRow(GroupId group) const; // what the log keeps whatever was applied, for the head of a segment
-    // Everything that is durable in the log now; once all of it is applied and the rows are flushed, it may go.
-    std::map<GroupId, Index> durableIndexes() const;
-    // Those that have not applied so much.
-    std::vector<GroupId> lagging(const std::map<GroupId, Index>& indexes) const;
-    // A group is down whose past is not known whole: nothing may go.
-    bool keepsLog() const;
-    std::size_t carrySize(GroupId group) const; // bytes of what is not applied
-    // Gives the next writes every entry behind `flushed`, to where the rows are flushed. False: not all of them are here.
-    bool carry(GroupId group, Index flushed);
-    bool carrying() const { return shared_.log.carrying(); } // some of that is not durable yet
+    const Replicas& replicas() const { return groups_; }
+    const LogWrites& writes() const { return shared_.log; }
     // Memory of applied entries, of all groups; after flush() at most keep_total_bytes.
     std::size_t kept() const { return shared_.kept; }
     bool leads(GroupId group) const;
@@ -135,9 +122,6 @@ public:
     bool clockIsWrong() const { return shared_.hosts.clockIsWrong(); }
     std::vector<GroupMembers> ledMembers() const; // of the groups that we lead, as committed
     const Group* group(GroupId id) const;         // null: not here, or down
-    // Of writes: what was given out, and what is durable.
-    u64 lastWrite() const { return shared_.log.lastWrite(); }
-    u64 durableWrite() const { return shared_.log.durableWrite(); }
 
 private:
     // Nothing was written for a while: beats and ticks are half as many. An election then begins a fifth of a second later at
@@ -146,24 +130,21 @@ private:
     u64 beatNs(Monotonic now) const { return (quiet(now) ? 2 : 1) * shared_.options.heartbeat_ns; }
 
     Replica* replicaOf(GroupId id); // made if need be; null: not a group of this host
-    Replica* find(GroupId id) const;
+    Replica* find(GroupId id) const { return replicaIn(groups_, id); }
     void lookAtArrived(Moment now, Effects& out);
     void applyOnLoops(Moment now, Effects& out);
-    void readOnLoops(Moment now, Effects& out);
     void lookAtTouched(Moment now, Effects& out);
     void keepWithinTotal(Moment now, Effects& out);
-    void beat(Moment now);
-    void beaten(Moment now, const Member& from, const Beat& beat, Effects& out);
-    void renewed(Moment now, const Member& from, const Heard& heard, Effects& out);
     void snapshotMessage(Moment now, SnapshotMessage& m, Effects& out);
     Error mendLog(bool check, Effects& out) const;
 
     Factory factory_;
     Shared shared_;
-    std::map<GroupId, std::unique_ptr<Replica>> groups_; // never erased
-    bool damaged_ = false;                               // the log of all groups
-    Monotonic busyAt_;                                   // something was written
-    Monotonic standAt_;                                  // the first group that follows wants a tick then
+    Replicas groups_; // never erased
+    Beats beats_{groups_, shared_};
+    bool damaged_ = false; // the log of all groups
+    Monotonic busyAt_;     // something was written
+    Monotonic standAt_;    // the first group that follows wants a tick then
 };
 
 } // namespace skua::raft

@@ -11,7 +11,7 @@
 #include "core/async/loops.h"
 #include "core/store/kv_rocksdb.h"
 #include "core/store/row_buffer.h"
-#include "raft/replica/group_loops.h"
+#include "raft/shared/group_loops.h"
 
 namespace skua::raft {
 

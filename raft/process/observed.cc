@@ -29,7 +29,7 @@ net::Observed observed(const Server& server, const LagWatch& lag, const std::str
     add("skua_requests_waiting", "Requests that nobody has looked at yet", static_cast<double>(server.admission().queued()));
     add("skua_metadata_disk_low", "1 if the disk of this server is almost full", server.low());
     add("skua_clock_wrong", "1 if the clock is over a minute from that of most other servers", server.clockIsWrong());
-    add("skua_log_writes_total", "Writes to the log that are durable", static_cast<double>(server.durableWrite()));
+    add("skua_log_writes_total", "Writes to the log that are durable", static_cast<double>(server.writes().durableWrite()));
     const std::vector<GroupStatus> groups = server.status(now);
     auto each = [&](const char* name, const char* help, auto value) {
         for (const GroupStatus& g : groups) add(name, help, static_cast<double>(value(g)), {{"group", nameOf(g.group)}});

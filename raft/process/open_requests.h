@@ -6,8 +6,8 @@
 #include <map>
 #include "core/base/log.h"
 #include "core/net/server.h"
-#include "raft/host/effects.h"
 #include "raft/process/acts.h"
+#include "raft/shared/effects.h"
 
 namespace skua::raft {
 

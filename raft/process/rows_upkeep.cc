@@ -1,7 +1,7 @@
 #include "raft/process/rows_upkeep.h"
 
 #include "core/base/log.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 
 namespace skua::raft {
 

@@ -20,7 +20,7 @@
 #include "core/data/summed_file.h"
 #include "core/net/sockets/address.h"
 #include "core/net/sockets/advertise.h"
-#include "raft/log/log_cut.h"
+#include "raft/host/log_cut.h"
 #include "raft/log/log_rest.h"
 #include "raft/process/cache_size.h"
 #include "raft/process/cluster_level.h"
@@ -31,8 +31,8 @@
 #include "raft/process/presence.h"
 #include "raft/process/registry_peers.h"
 #include "raft/process/rows_upkeep.h"
-#include "raft/replica/replica_rows.h"
 #include "raft/replica/with_backup.h"
+#include "raft/rows/replica_rows.h"
 
 namespace skua::raft {
 
@@ -556,7 +556,7 @@ private:
                 co_await job;
             }
             const LogCut::Do due = cut.next(*server_, log_->closedSegments(), ring_.now());
-            if (server_->carrying()) ring_.prepareSoon(*this);
+            if (server_->writes().carrying()) ring_.prepareSoon(*this);
             if (due == LogCut::Do::kFlush && settle()) {
                 bool fine = false;
                 auto job = offload_.run([&] { fine = kv_->flush(); });

@@ -8,8 +8,8 @@
 #pragma once
 
 #include "raft/consensus/group.h"
-#include "raft/host/other_hosts.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
+#include "raft/shared/other_hosts.h"
 
 namespace skua::raft {
 

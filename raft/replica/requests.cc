@@ -7,7 +7,7 @@
 namespace skua::raft {
 
 namespace {
-const Error kUnread(Code::Unavailable, kUnreadable);
+const Error kUnread(Code::Unavailable, "a read of the rows failed; look at the disk");
 constexpr std::size_t kMostCold = 1024; // requests of a group that wait for the disk
 } // namespace
 
@@ -30,12 +30,24 @@ void Requests::wait(const Key& key, u64 token, Age age, Effects& out) {
     tokens.erase(tokens.begin());
 }
 
-void Requests::answer(std::vector<u64> tokens, const Answer& answer, Age age, Effects& out) {
+void Requests::answer(const std::vector<u64>& tokens, const Answer& answer, Age age, Effects& out) {
     for (const u64 token : tokens) shared_.replies.give(token, age, answer.error, answer.body, out);
 }
 
-void Requests::ask(Moment now, u64 token, const From& from, net::GroupRequest&& request, std::vector<u64> also, Effects& out) {
-    ask(now, {token, from, std::move(request), std::move(also)}, out);
+bool Requests::current() const {
+    const Group* group = replica_.group();
+    if (!group || group->needsRows() || replica_.rows().applied().index == Index{}) return false;
+    return replica_.leading() ||
+           (group->role() == Group::Role::kFollower && group->leader().store != 0 && !replica_.rows().kv().full());
+}
+
+void Requests::ask(Moment now, Asked asked, Effects& out) {
+    lookAt(now, std::move(asked), out);
+    tellNews(now, out);
+}
+
+void Requests::tellNews(Moment now, Effects& out) {
+    if (replica_.leading() && replica_.rows().machine().hasNews()) retryReads(now, out);
 }
 
 bool Requests::triesCache(const Asked& asked) const {
@@ -47,7 +59,7 @@ void Requests::fetch(Moment now, Asked asked, bool recent, Effects& out) {
     if (cold_.size() >= kMostCold) return shared_.replies.give(asked.token, asked.also, {}, Code::Busy, {}, out);
     shared_.reading += 1 + asked.also.size();
     std::vector jobs{replica_.rows().machine().prefetch(replica_.timeOf(now), asked.command())};
-    cold_.emplace(replica_.fetches().begin(now.monotonic, std::move(jobs), recent, out), std::move(asked));
+    cold_.emplace(fetches_.begin(now.monotonic, std::move(jobs), recent, out), std::move(asked));
 }
 
 void Requests::fetched(Moment now, u64 number, Effects& out) {
@@ -55,38 +67,39 @@ void Requests::fetched(Moment now, u64 number, Effects& out) {
     if (node.empty()) return;
     shared_.reading -= 1 + node.mapped().also.size();
     node.mapped().fetched = true;
-    ask(now, std::move(node.mapped()), out);
+    lookAt(now, std::move(node.mapped()), out);
 }
 
 void Requests::askRead(Moment now, Asked asked, bool anywhere, Effects& out) {
     Query query{std::move(asked), anywhere};
     if (shared_.loops.several() && !anywhere && replica_.rows().machine().waitsForRows(query.asked.request.body.value)) {
-        if (!std::exchange(querying_, true)) shared_.querying.push_back(&replica_);
+        if (!std::exchange(querying_, true)) shared_.querying.push_back(this);
         return queued_.push_back(std::move(query));
     }
     evaluate(replica_.timeOf(now), query);
     finishQuery(now, std::move(query), out);
 }
 
-GroupLoops::Work Requests::readsToAnswer(Moment now) {
+GroupLoops::Work Requests::work(Moment now) {
     const auto job = [this, time = replica_.timeOf(now)] {
         for (Query& query : queued_) evaluate(time, query);
     };
     return {replica_.id(), queued_.size(), job};
 }
 
-void Requests::readsAnswered(Moment now, Effects& out) {
+void Requests::workDone(Moment now, Effects& out) {
     querying_ = false;
     for (Query& query : std::exchange(queued_, {})) { // A read that has failed ends the leadership.
         if (replica_.leading()) finishQuery(now, std::move(query), out);
         else shared_.replies.give(query.asked.token, query.asked.also, {}, kUnread, {}, out);
     }
+    tellNews(now, out);
 }
 
 // This may run on the group's loop.
 void Requests::evaluate(Time time, Query& query) const {
     const ReplicaRows& rows = replica_.rows();
-    store::Kv& kv = replica_.kv();
+    store::Kv& kv = replica_.rows().kv();
     const bool cached_only = triesCache(query.asked);
     if (cached_only) kv.beginCachedOnly();
     query.answer = rows.machine().query(rows.reader(), time, query.asked.command(), shared_.reading >= kMaxParked);
@@ -98,14 +111,14 @@ void Requests::evaluate(Time time, Query& query) const {
 void Requests::finishQuery(Moment now, Query query, Effects& out) {
     Asked& asked = query.asked;
     if (query.cold) return fetch(now, std::move(asked), false, out);
-    if (query.unread) replica_.kv().fail();
+    if (query.unread) replica_.rows().kv().fail();
     const Command command = asked.command();
     const Monotonic until{now.monotonic.value + kParkNs};
     Read question{asked.token, std::move(asked.also), command, std::move(asked.request.body.value), until, {}, query.anywhere};
     finishRead(now, std::move(question), std::move(query.answer), query.anywhere, out);
 }
 
-void Requests::ask(Moment now, Asked asked, Effects& out) {
+void Requests::lookAt(Moment now, Asked asked, Effects& out) {
     const u64 token = asked.token;
     const bool from_server = asked.from.server;
     net::GroupRequest& request = asked.request;
@@ -113,10 +126,11 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
     Replies& replies = shared_.replies;
     auto refuse = [&](const Error& why) { replies.give(token, also, {}, why, {}, out); };
     const Group* group = replica_.group();
-    if (!replica_.trouble().empty()) return refuse(Error(Code::Unavailable, "the group does not work: " + replica_.trouble()));
+    const std::string& trouble = replica_.log().trouble();
+    if (!trouble.empty()) return refuse(Error(Code::Unavailable, "the group does not work: " + trouble));
     if (!group || group->members().voters.empty())
         return refuse(Error(Code::Unavailable, "the group is not here, or not formatted yet"));
-    if (replica_.rows().machine().anyMemberAnswers(request.body.value) && replica_.current())
+    if (replica_.rows().machine().anyMemberAnswers(request.body.value) && current())
         return askRead(now, std::move(asked), true, out);
     const std::vector<Member>& voters = group->members().voters;
     if (!group->leads() && (voters.size() > 1 || voters[0] != group->self())) // a group of one may have gone to another server
@@ -130,7 +144,7 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
     const std::string& body = request.body.value;
     const auto kind = body.empty() ? StateMachine::Class::kVolatile : machine.classify(body);
     const bool seldom = kind == StateMachine::Class::kQuery && (from_server || machine.routine(body));
-    (void)replica_.step(now, Touch{seldom ? kServersAgeNs : kIdleAgeNs}, out);
+    replica_.step(now, Touch{seldom ? kServersAgeNs : kIdleAgeNs}, out);
     if (!replica_.leading()) return refuse(kUnread);
     const Time time = replica_.timeOf(now);
     const Age told = toldAge(now);
@@ -149,16 +163,16 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
         return replies.give(token, also, told, Error(Code::Busy, "the group has not reached the cluster's level yet"), {}, out);
     if (kind == StateMachine::Class::kQuery) return askRead(now, std::move(asked), false, out);
     if (kind == StateMachine::Class::kVolatile) {
-        Answer answer = replica_.tell(now, command, out);
+        Answer answer = replica_.leadership().tell(now, command, out);
         if (replica_.readFailed(now, out)) return refuse(kUnread);
         return replies.give(token, told, std::move(answer.error), std::move(answer.body), out);
     }
+    auto reject = [&](const Error& why) { replies.give(token, told, why, {}, out); }; // Nobody joins a change.
     const bool remembered = request.client.value != 0 && request.request.value != 0;
     const Key key{request.client, request.request};
-    if (request.client.value != 0 && !remembered)
-        return replies.give(token, told, Error(Code::Invalid, "a change needs a request id"), {}, out);
+    if (request.client.value != 0 && !remembered) return reject(Error(Code::Invalid, "a change needs a request id"));
     if (request.client.value == 0 && !from_server)
-        return replies.give(token, told, Error(Code::NotPermitted, "only servers ask without a client id"), {}, out);
+        return reject(Error(Code::NotPermitted, "only servers ask without a client id"));
     if (remembered) {
         if (byRequest_.contains(key)) { // in the log, or pending
             PROBE("a repeat finds its request under way");
@@ -176,28 +190,27 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
         if (replica_.readFailed(now, out)) return refuse(kUnread);
         if (row && request.request < row->lowest) {
             PROBE("a repeat comes after its client has heard the answer");
-            return replies.give(token, told, Error(Code::Expired, "its answer was forgotten"), {}, out);
+            return reject(Error(Code::Expired, "its answer was forgotten"));
         }
         if (time.age.value > request.base.value + kRepeatFor) {
             PROBE("a request comes five minutes after it was first sent");
-            return replies.give(token, told, Error(Code::Expired, "it was first sent too long ago"), {}, out);
+            return reject(Error(Code::Expired, "it was first sent too long ago"));
         }
     }
     if (replica_.readFailed(now, out)) return refuse(kUnread);
     if (shared_.load.full()) return replies.busy(token, told, "the log has too much to do", out);
     if (!from_server && mostAreLow(*replica_.group(), shared_.hosts, shared_.low) && !machine.frees(body)) {
         if (shared_.troubles.contains(kFolderTrouble))
-            return replies.give(token, told, Error(Code::Io, "the folder of a metadata server is lost; `skua status` says which"),
-                                {}, out);
+            return reject(Error(Code::Io, "the folder of a metadata server is lost; `skua status` says which"));
         const char* why = "the disks of the metadata servers are almost full; free space there, or remove files";
-        return replies.give(token, told, Error(Code::NoSpace, why), {}, out);
+        return reject(Error(Code::NoSpace, why));
     }
     const bool cached_only = triesCache(asked);
-    if (cached_only) replica_.kv().beginCachedOnly();
+    if (cached_only) replica_.rows().kv().beginCachedOnly();
     auto admitted = machine.admit(rows, time, command);
-    if (cached_only && replica_.kv().endCachedOnly()) return fetch(now, std::move(asked), true, out);
+    if (cached_only && replica_.rows().kv().endCachedOnly()) return fetch(now, std::move(asked), true, out);
     if (replica_.readFailed(now, out)) return refuse(kUnread);
-    if (!admitted) return replies.give(token, told, admitted.error(), {}, out);
+    if (!admitted) return reject(admitted.error());
     Entry entry;
     entry.kind = EntryKind::kCommand;
     entry.client = request.client;
@@ -208,9 +221,9 @@ void Requests::ask(Moment now, Asked asked, Effects& out) {
     if (command.limits) entry.limits = *command.limits;
     entry.age = leastAge(request.body.value);
     entry.payload = std::move(request.body);
-    const Error refused = replica_.propose(now, std::move(entry), out);
+    const Error refused = replica_.leadership().propose(now, std::move(entry), out);
     if (refused.code == Code::OutcomeUnknown) return replies.lose({token}, out); // a repeat hears what became of it
-    if (refused.code != Code::Ok) return replies.give(token, told, refused, {}, out);
+    if (refused.code != Code::Ok) return reject(refused);
     if (remembered) wait(key, token, told, out);
     else byIndex_[replica_.group()->log().last()] = token;
 }
@@ -246,7 +259,7 @@ void Requests::finishRead(Moment now, Read question, std::optional<Answer> answe
     shared_.reading += question.askers();
     confirming_.emplace(token, std::move(question));
     // By the clock of now, not of the turn's beginning: the lease may have ended while the rows were read.
-    (void)replica_.step({shared_.clockNow(now), now.wall}, ReadIndex{token}, out);
+    replica_.step({shared_.clockNow(now), now.wall}, ReadIndex{token}, out);
 }
 
 void Requests::confirmed(const std::vector<GroupEffects::Read>& reads, Effects& out) {
@@ -310,7 +323,7 @@ void Requests::retry(Moment now, Waiting::iterator at, Effects& out) {
     question.command.body = question.body; // the string has moved
     const bool last = now.monotonic >= question.until;
     const ReplicaRows& rows = replica_.rows();
-    const auto able = [&] { return question.anywhere ? replica_.current() : replica_.leading(); };
+    const auto able = [&] { return question.anywhere ? current() : replica_.leading(); };
     std::optional<Answer> answer;
     if (able()) answer = rows.machine().query(rows.reader(), replica_.timeOf(now), question.command, last);
     if (replica_.readFailed(now, out)) {
@@ -339,34 +352,29 @@ void Requests::applied(const Entry& entry, const Outcome& outcome, Effects& out)
             byIndex_.erase(at);
         }
         if (auto at = byRequest_.find({entry.client, entry.request}); entry.client.value != 0 && at != byRequest_.end()) {
-            answer(std::move(at->second), *outcome.answer, entry.age, out);
+            answer(at->second, *outcome.answer, entry.age, out);
             byRequest_.erase(at);
         }
     }
     for (const LateAnswer& late : outcome.late)
         if (auto at = byRequest_.find({late.client, late.request}); at != byRequest_.end()) {
-            answer(std::move(at->second), late.answer, entry.age, out);
+            answer(at->second, late.answer, entry.age, out);
             byRequest_.erase(at);
         }
 }
 
-void Requests::end(const Error& why, Effects* out) {
-    const auto commands = std::exchange(byRequest_, {});
-    const auto others = std::exchange(byIndex_, {});
-    const auto waiting = std::exchange(waiting_, {});
-    const auto confirming = std::exchange(confirming_, {});
-    const auto cold = std::exchange(cold_, {});
-    const auto queued = std::exchange(queued_, {});
-    for (const auto& [_, asked] : cold) shared_.reading -= 1 + asked.also.size();
-    for (const auto& [_, question] : waiting) shared_.reading -= question.askers();
-    for (const auto& [_, question] : confirming) shared_.reading -= question.askers();
-    if (!out) return;
-    for (const auto& [_, tokens] : commands) shared_.replies.lose(tokens, *out);
-    for (const auto& [_, token] : others) shared_.replies.lose({token}, *out);
-    for (const auto& [_, asked] : cold) shared_.replies.give(asked.token, asked.also, {}, why, {}, *out);
-    for (const Query& query : queued) shared_.replies.give(query.asked.token, query.asked.also, {}, why, {}, *out);
-    for (const auto& [_, question] : waiting) give(question, {}, why, {}, *out);
-    for (const auto& [_, question] : confirming) give(question, {}, why, {}, *out);
+void Requests::end(const Error& why, Effects& out) {
+    Replies& replies = shared_.replies;
+    const auto refuse = [&](u64 token, const std::vector<u64>& also) {
+        shared_.reading -= 1 + also.size();
+        replies.give(token, also, {}, why, {}, out);
+    };
+    for (const auto& [_, tokens] : std::exchange(byRequest_, {})) replies.lose(tokens, out);
+    for (const auto& [_, token] : std::exchange(byIndex_, {})) replies.lose({token}, out);
+    for (const auto& [_, asked] : std::exchange(cold_, {})) refuse(asked.token, asked.also);
+    for (const Query& query : std::exchange(queued_, {})) replies.give(query.asked.token, query.asked.also, {}, why, {}, out);
+    for (const auto& [_, question] : std::exchange(waiting_, {})) refuse(question.token, question.also);
+    for (const auto& [_, question] : std::exchange(confirming_, {})) refuse(question.token, question.also);
 }
 
 } // namespace skua::raft

@@ -17,9 +17,10 @@
 #include "raft/consensus/entry.h"
 #include "raft/consensus/group_io.h"
 #include "raft/consensus/moment.h"
-#include "raft/host/admission.h"
-#include "raft/host/effects.h"
-#include "raft/replica/group_loops.h"
+#include "raft/rows/fetches.h"
+#include "raft/shared/admission.h"
+#include "raft/shared/effects.h"
+#include "raft/shared/group_loops.h"
 
 namespace skua::raft {
 
@@ -37,14 +38,22 @@ inline constexpr u64 kServersAgeNs = 2 * kMinute, kMostUnloggedNs = 3 * kMinute;
 
 class Requests {
 public:
-    Requests(Replica& replica, Shared& shared) : replica_(replica), shared_(shared) {}
+    struct Asked {
+        u64 token = 0;
+        From from;
+        net::GroupRequest request;
+        std::vector<u64> also; // tokens of other requests that ask for the very same
+        bool fetched = false;
+        Command command() const { return {request.client, request.request, from.server, false, request.body.value, from.limits}; }
+    };
 
-    // `also`: tokens of other requests that ask for the very same.
-    void ask(Moment now, u64 token, const From& from, net::GroupRequest&& request, std::vector<u64> also, Effects& out);
+    Requests(Replica& replica, Fetches& fetches, Shared& shared) : replica_(replica), fetches_(fetches), shared_(shared) {}
+
+    void ask(Moment now, Asked asked, Effects& out);
     void fetched(Moment now, u64 number, Effects& out);
     // With several loops, ask() queues the reads of rows until the host calls these two.
-    GroupLoops::Work readsToAnswer(Moment now);
-    void readsAnswered(Moment now, Effects& out);
+    GroupLoops::Work work(Moment now);
+    void workDone(Moment now, Effects& out);
     std::size_t queuedReads() const { return queued_.size(); }
     // The entry is in the rows, with this outcome.
     void applied(const Entry& entry, const Outcome& outcome, Effects& out);
@@ -56,8 +65,8 @@ public:
     void retryReads(Moment now, Effects& out);
     void tick(Moment now, Effects& out);
     // We do not lead any more. Entries may still be committed by the next leader: their clients have to ask there, under the same
-    // id. Reads are answered with `why`. No `out`: everybody has hung up.
-    void end(const Error& why, Effects* out);
+    // id. Reads are answered with `why`.
+    void end(const Error& why, Effects& out);
 
 private:
     using Key = std::pair<ClientId, RequestId>;
@@ -71,14 +80,6 @@ private:
         bool anywhere = false; // StateMachine::anyMemberAnswers
         std::size_t askers() const { return 1 + also.size(); }
     };
-    struct Asked {
-        u64 token = 0;
-        From from;
-        net::GroupRequest request;
-        std::vector<u64> also;
-        bool fetched = false;
-        Command command() const { return {request.client, request.request, from.server, false, request.body.value, from.limits}; }
-    };
     struct Query {
         Asked asked;
         bool anywhere = false;
@@ -86,7 +87,10 @@ private:
         bool cold = false, unread = false;
     };
     using Waiting = std::map<std::pair<Monotonic, u64>, Read>; // by `until` and token
-    void ask(Moment now, Asked asked, Effects& out);
+    void lookAt(Moment now, Asked asked, Effects& out);
+    // The replica has its rows, and it leads or hears a leader. So the rows are at most a moment old.
+    bool current() const;
+    void tellNews(Moment now, Effects& out);
     void askRead(Moment now, Asked asked, bool anywhere, Effects& out);
     void evaluate(Time time, Query& query) const;
     void finishQuery(Moment now, Query query, Effects& out);
@@ -98,10 +102,11 @@ private:
     void retrySome(Moment now, Effects& out);
     void give(const Read& question, Age age, const Error& error, std::string body, Effects& out);
     void wait(const Key& key, u64 token, Age age, Effects& out);
-    void answer(std::vector<u64> tokens, const Answer& answer, Age age, Effects& out);
+    void answer(const std::vector<u64>& tokens, const Answer& answer, Age age, Effects& out);
     Age toldAge(Moment now) const; // 0: none, it has to be logged first
 
     Replica& replica_;
+    Fetches& fetches_;
     Shared& shared_;
     std::map<Index, u64> byIndex_;               // commands without a client id: who wants the answer
     std::map<Key, std::vector<u64>> byRequest_;  // in the log, or pending

@@ -1,13 +1,12 @@
 // Whether a Format that arrives for an existing group repeats the one that made it.
 #pragma once
 
-#include <vector>
-#include "raft/consensus/group_log.h"
+#include <optional>
+#include "raft/consensus/group.h"
 
 namespace skua::raft {
 
-bool beginsWith(const GroupLog& log, const Format& format);
-// The stores are known under other numbers: they come from a registry that was made anew while the groups were there.
-bool renumbered(const std::vector<Member>& known, const std::vector<Member>& told);
+// The answer to `format` if the rows or the log have the group already; its code is Ok for a repeat. `group` may be null.
+std::optional<Error> answerIfMade(const Applied& applied, const Group* group, const Format& format);
 
 } // namespace skua::raft

@@ -7,15 +7,14 @@
 #include <vector>
 #include "core/base/random.h"
 #include "raft/consensus/backlog.h"
-#include "raft/host/beats.h"
-#include "raft/host/frames.h"
-#include "raft/host/log_load.h"
-#include "raft/host/other_hosts.h"
 #include "raft/log/log_writes.h"
-#include "raft/replica/group_loops.h"
-#include "raft/replica/replies.h"
-#include "raft/replica/rows_receiver.h"
-#include "raft/replica/rows_sender.h"
+#include "raft/rows/rows_receiver.h"
+#include "raft/rows/rows_sender.h"
+#include "raft/shared/frames.h"
+#include "raft/shared/group_loops.h"
+#include "raft/shared/log_load.h"
+#include "raft/shared/other_hosts.h"
+#include "raft/shared/replies.h"
 
 namespace skua::raft {
 
@@ -39,7 +38,9 @@ struct ServerOptions {
     GroupLoops::Others loops = {};
 };
 
+class Leadership;
 class Replica;
+class Requests;
 
 struct Shared {
     Shared(store::Kv& rows, ServerOptions o)
@@ -47,7 +48,6 @@ struct Shared {
           loops(rows, options.loops),
           random(options.seed),
           replies(options.admission),
-          beats(options.process),
           sender(loops, options.part_bytes),
           receiver(loops) {}
 
@@ -60,7 +60,6 @@ struct Shared {
     LogLoad load;
     LogWrites log;
     Frames frames;
-    Beats beats;
     OtherHosts hosts;
     RowsSender sender;
     RowsReceiver receiver;
@@ -72,10 +71,12 @@ struct Shared {
     std::map<std::string, std::string> troubles; // of the process, for `skua status`; by what they are about
     std::size_t reading = 0;                     // requests whose reads wait, in all groups (Requests)
     std::size_t kept = 0;                        // memory of applied entries, of all groups
-    // Replicas to be looked at, each once: their turn ends, their rows have changed, they have entries to apply.
-    std::vector<Replica*> active, touched, behind;
-    // With several loops: those whose committed entries, or whose reads, wait to be spread over them.
-    std::vector<Replica*> applying, querying;
+    // What the host has to look at. Each group is listed at most once.
+    std::vector<Replica*> active, behind; // Their turn ends; they have entries to apply.
+    std::vector<Leadership*> touched;     // Their rows have changed.
+    // With several loops, these have committed entries, or reads, that wait to be spread over them.
+    std::vector<Replica*> applying;
+    std::vector<Requests*> querying;
 };
 
 } // namespace skua::raft

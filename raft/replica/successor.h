@@ -5,14 +5,23 @@
 #pragma once
 
 #include "raft/consensus/group.h"
-#include "raft/host/other_hosts.h"
+#include "raft/shared/other_hosts.h"
 
 namespace skua::raft {
 
-inline constexpr u64 kHandOverLag = 1000; // entries that a new leader may still have to get
+// Its process is there, but its copy of the group is down or far behind.
+bool isUnready(const Group& group, const Group::Lag& follower);
 
-// The voter with most of the log that has room and the right time, as far as the leader `group` knows; store 0: there is none.
-Member successor(const Group& group, const OtherHosts& hosts, Monotonic now);
+class Succession {
+public:
+    // What the group has to be told now, if anything. `unfit`: this host should not lead.
+    std::optional<Input> next(const Group& group, const OtherHosts& hosts, bool unfit, Monotonic now);
+
+private:
+    bool mayLead_ = true; // as the group was told
+    Monotonic handedAt_;  // the group was told to hand over
+};
+
 // Most voters have little room (`low`: we have), so whatever is added would soon be durable nowhere.
 bool mostAreLow(const Group& group, const OtherHosts& hosts, bool low);
 

@@ -7,7 +7,7 @@
 #include "core/cluster/registry_messages.h"
 #include "core/net/group.h"
 #include "raft/consensus/entry.h"
-#include "raft/host/peer_messages.h"
+#include "raft/shared/peer_messages.h"
 #include "registry/schema.h"
 #include "shard/messages.h"
 #include "shard/schema.h"

@@ -10,8 +10,8 @@
 // Disk is what a machine's log would give back after a crash.
 #pragma once
 
-#include "raft/host/peer_messages.h"
 #include "raft/host/server.h"
+#include "raft/shared/peer_messages.h"
 #include "tests/sim/world.h"
 
 namespace skua::sim {

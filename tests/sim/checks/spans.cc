@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include "core/net/security/rights.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 #include "registry/schema.h"
 #include "shard/schema.h"
 #include "tests/sim/machines/cluster.h"

@@ -1,6 +1,6 @@
 // Faults that take some doing: disks that are full or damaged, rows that are lost, servers that are replaced.
 #include <algorithm>
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 #include "tests/sim/machines/cluster.h"
 
 namespace skua::sim {

@@ -3,7 +3,7 @@
 #include <xxhash.h>
 #include <algorithm>
 #include "cdc/state.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 #include "registry/state.h"
 #include "shard/state.h"
 #include "tests/common/backlog_in_memory.h"
@@ -417,7 +417,7 @@ void Host::dropSegments() {
     if (m.broken != Machine::Broken::kNo) return cut_.giveUp();
     const auto due = cut_.next(*server_, m.log.closed(), clock_.now());
     if (due == raft::LogCut::Do::kNothing) return;
-    if (server_->carrying()) soon();
+    if (server_->writes().carrying()) soon();
     if (due == raft::LogCut::Do::kFlush && settle()) {
         if (!m.cluster.bugs.cut_early && !m.kv.flush()) return cut_.giveUp();
         cut_.flushed();

@@ -1,5 +1,5 @@
 // What outlives a metadata process: how it starts, crashes, loses its folder or some of its rows.
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 #include "tests/sim/machines/cluster.h"
 
 namespace skua::sim {

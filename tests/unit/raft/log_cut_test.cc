@@ -1,5 +1,5 @@
-// When old segments of the log may go (raft/log/log_cut.h), and that a start finds everything without them.
-#include "raft/log/log_cut.h"
+// When old segments of the log may go (raft/host/log_cut.h), and that a start finds everything without them.
+#include "raft/host/log_cut.h"
 #include "tests/unit/support/raft_hosts.h"
 
 namespace skua::raft {

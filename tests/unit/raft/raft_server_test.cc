@@ -3,7 +3,7 @@
 #include <algorithm>
 #include "core/store/kv_memory.h"
 #include "raft/host/server.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 
 namespace skua::raft {
 namespace {

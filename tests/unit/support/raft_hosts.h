@@ -5,7 +5,7 @@
 #include <set>
 #include "core/store/kv_memory.h"
 #include "raft/host/server.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 #include "registry/state.h"
 
 namespace skua::raft {

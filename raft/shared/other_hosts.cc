@@ -1,4 +1,4 @@
-#include "raft/host/other_hosts.h"
+#include "raft/shared/other_hosts.h"
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,9 +1,9 @@
-#include "raft/replica/rows_sender.h"
+#include "raft/rows/rows_sender.h"
 
 #include <algorithm>
 #include "core/net/frame.h"
 #include "core/wire/key.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 
 namespace skua::raft {
 
@@ -23,14 +23,13 @@ void RowsSender::offer(Moment now, Random& random, const MakeOffer& make, Frames
         auto offer = make(group, to);
         if (!offer) continue;
         const u64 number = random.next() | 1;
-        Sending s;
+        Sending& s = sending_[number];
         s.group = group;
         s.to = to;
         s.cursor = prefixOf(group);
         s.begun = now.monotonic;
         s.rows = loops_.rowsOf(group).snapshot();
         frames.say(SnapshotMessage{group, offer->self, to, number, std::move(offer->rows)});
-        sending_.emplace(number, std::move(s));
     }
 }
 
@@ -82,16 +81,12 @@ RowsSender::Stream RowsSender::asked(Moment now, const SnapshotMessage& m, const
 
 std::vector<RowsSender::Ended> RowsSender::giveUp(Monotonic now) {
     std::vector<Ended> ended;
-    for (auto at = sending_.begin(); at != sending_.end();) {
-        const Sending& s = at->second;
-        const bool begun = s.heard.value != 0;
-        if (now.value < (begun ? s.heard.value + kSnapshotDeadNs : s.begun.value + kOfferDeadNs)) {
-            ++at;
-            continue;
-        }
-        ended.push_back({s.group, s.to});
-        at = sending_.erase(at);
-    }
+    std::erase_if(sending_, [&](const auto& one) {
+        const Sending& s = one.second;
+        const bool dead = now.value >= (s.heard.value != 0 ? s.heard.value + kSnapshotDeadNs : s.begun.value + kOfferDeadNs);
+        if (dead) ended.push_back({s.group, s.to});
+        return dead;
+    });
     return ended;
 }
 

@@ -1,10 +1,10 @@
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
 
 #include <algorithm>
 #include "core/base/probe.h"
 #include "core/base/sim_check.h"
 #include "raft/consensus/group_log.h"
-#include "raft/replica/replies.h"
+#include "raft/shared/replies.h"
 
 namespace skua::raft {
 

@@ -5,7 +5,7 @@
 
 #include <deque>
 #include "core/base/types.h"
-#include "raft/host/admission.h"
+#include "raft/shared/admission.h"
 
 namespace skua::raft {
 

@@ -7,9 +7,13 @@
 //   closed segments are noted ─ all of them durable ─ applied, or waited for long enough ─ flushed ─ carried ─ begun ─ gone
 //
 // A group that has not applied what old segments hold (it has no majority, say) is waited for, not for ever: what it needs
-// of them is written again at the log's end (Server::carry), where the segments are at least four times as large. So one
+// of them is written again at the log's end (ReplicaLog::carry), where the segments are at least four times as large. So one
 // such group does not keep the others' log, and what is written again is a third of what else is written at most.
 // A carried entry is durable before the segment that held it goes, and so is every vote, at the current segment's head.
+//
+// The carried entries are all from the first that the flushed rows lack to the last. They stand together in the log, at a place
+// where the group's log is exactly so: a start takes all of them or none, and does not care whether the old ones are still there.
+//
 // Thread-safety: a value.
 #pragma once
 
@@ -36,6 +40,7 @@ public:
 
 private:
     enum class Step : u8 { kIdle, kDurable, kApplied, kFlush, kCarry, kBegin, kDrop };
+    std::vector<GroupId> lagging(const Server& server) const; // those that have not applied `held_`
     bool worthIt(const Server& server) const;
 
     u64 segmentBytes_;

@@ -1,4 +1,4 @@
-#include "raft/replica/replies.h"
+#include "raft/shared/replies.h"
 
 #include <fmt/format.h>
 

@@ -12,8 +12,8 @@
 #include <vector>
 #include "core/base/random.h"
 #include "raft/consensus/moment.h"
-#include "raft/host/frames.h"
-#include "raft/replica/group_loops.h"
+#include "raft/shared/frames.h"
+#include "raft/shared/group_loops.h"
 
 namespace skua::raft {
 

@@ -1,4 +1,4 @@
-#include "raft/host/admission.h"
+#include "raft/shared/admission.h"
 
 #include <xxhash.h>
 #include <algorithm>

@@ -14,8 +14,8 @@
 #include <vector>
 #include "raft/consensus/entry.h"
 #include "raft/consensus/moment.h"
-#include "raft/host/frames.h"
-#include "raft/replica/group_loops.h"
+#include "raft/shared/frames.h"
+#include "raft/shared/group_loops.h"
 
 namespace skua::raft {
 
@@ -37,13 +37,16 @@ public:
     // `flush`: set with the last part: the rows have to be flushed, then flushed() wants that number.
     Written take(Moment now, const SnapshotMessage& message, RowsPart& part, u64& flush, Frames& frames);
 
-    struct Installed {
-        GroupId group;
+    struct Installation {
         Member from;
-        u64 number = 0, part = 0;
+        u64 number = 0, part = 0; // the next part
         Applied applied;
+        std::string done{}; // keys below this one are as they shall be
+        Monotonic asked, heard;
+        u64 flush = 0; // it waits for this flush
     };
-    std::vector<Installed> flushed(u64 flush);
+    // Ends the installations that have waited for this flush, and returns them.
+    std::map<GroupId, Installation> flushed(u64 flush);
 
     bool has(GroupId group) const { return installing_.contains(group); }
     // All of it is here and about to be durable: a newer offer is of no use.
@@ -53,14 +56,6 @@ public:
     void tick(Moment now, const std::function<Member(GroupId)>& self, Frames& frames);
 
 private:
-    struct Installation {
-        Member from;
-        u64 number = 0, part = 0; // the next part
-        Applied applied;
-        std::string done; // keys below this one are as they shall be
-        Monotonic asked, heard;
-        u64 flush = 0; // it waits for this flush
-    };
     GroupLoops& loops_;
     std::map<GroupId, Installation> installing_;
     u64 lastFlush_ = 0;

@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 #include "raft/consensus/entry.h"
-#include "raft/replica/remembered.h"
+#include "raft/rows/remembered.h"
 
 namespace skua::raft {
 
@@ -23,6 +23,7 @@ public:
     ReplicaRows(store::Kv& kv, GroupId group, std::unique_ptr<StateMachine> machine);
 
     StateMachine& machine() const { return *machine_; }
+    store::Kv& kv() const { return kv_; } // of the group's loop
     const store::Reader& reader() const { return reader_; }
     const Applied& applied() const { return applied_; }
     // What Time::level is for the next entry.

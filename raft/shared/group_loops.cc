@@ -1,4 +1,4 @@
-#include "raft/replica/group_loops.h"
+#include "raft/shared/group_loops.h"
 
 #include <algorithm>
 #include <numeric>

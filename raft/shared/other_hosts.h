@@ -5,7 +5,7 @@
 //   our clock is within a minute of most others'? ─ yes ─► entries have its time
 //                                              └─ no ─► they have the time in the middle of all clocks, and the groups that we
 //                                              lead
-//                                                       are handed to a host with the right time (Replica::handOver)
+//                                                       are handed to a host with the right time (successor.h)
 //
 // Thread-safety: none; pure.
 #pragma once

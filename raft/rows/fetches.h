@@ -8,8 +8,8 @@
 
 #include <deque>
 #include <map>
-#include "raft/host/effects.h"
-#include "raft/replica/replica_rows.h"
+#include "raft/rows/replica_rows.h"
+#include "raft/shared/effects.h"
 
 namespace skua::raft {
 

@@ -5,8 +5,9 @@
 
 #include <map>
 #include <vector>
-#include "raft/host/effects.h"
-#include "raft/host/peer_messages.h"
+#include "raft/consensus/group_io.h"
+#include "raft/shared/effects.h"
+#include "raft/shared/peer_messages.h"
 
 namespace skua::raft {
 
@@ -24,6 +25,20 @@ public:
 
 private:
     std::map<ServerId, PeerFrame> frames_;
+};
+
+// The messages of one group, which leave at the end of a turn, and not before the write that they depend on is durable.
+class Outbox {
+public:
+    void hold(GroupEffects::Send send);
+    // This write of the group is durable, and all before it.
+    void durable(u64 write);
+    void release(Frames& frames);
+    void clear() { held_.clear(); }
+
+private:
+    u64 durable_ = 0;
+    std::vector<GroupEffects::Send> held_;
 };
 
 } // namespace skua::raft

@@ -20,7 +20,7 @@ struct Led {
 struct Beat {
     u64 process = 0; // drawn when the sender started
     Monotonic sent;  // by its clock; comes back
-    u64 hash = 0;    // hashOf(the pairs), in order of the groups
+    u64 hash = 0;    // of the pairs, in order of the groups
     bool listed = false;
     std::vector<Led> led; // if listed
     FIELDS(process, sent, hash, listed, led)
@@ -78,7 +78,5 @@ struct PeerFrame {
     bool low = false; // its disk has little room
     FIELDS(from, messages, beat, heard, snapshots, wall, low)
 };
-
-u64 hashOf(const std::vector<Led>& pairs);
 
 } // namespace skua::raft

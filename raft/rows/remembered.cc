@@ -1,4 +1,4 @@
-#include "raft/replica/remembered.h"
+#include "raft/rows/remembered.h"
 
 #include <algorithm>
 #include "core/base/probe.h"

@@ -1,4 +1,4 @@
-#include "raft/replica/fetches.h"
+#include "raft/rows/fetches.h"
 
 #include <algorithm>
 #include <ranges>

@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 #include <vector>
-#include "raft/host/admission.h"
-#include "raft/host/effects.h"
+#include "raft/shared/admission.h"
+#include "raft/shared/effects.h"
 
 namespace skua::raft {
 

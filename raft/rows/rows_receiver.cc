@@ -1,10 +1,10 @@
-#include "raft/replica/rows_receiver.h"
+#include "raft/rows/rows_receiver.h"
 
 #include "core/base/probe.h"
 #include "core/base/sim_check.h"
 #include "core/wire/key.h"
-#include "raft/replica/replica_rows.h"
-#include "raft/replica/rows_sender.h"
+#include "raft/rows/replica_rows.h"
+#include "raft/rows/rows_sender.h"
 
 namespace skua::raft {
 
@@ -28,12 +28,8 @@ RowsReceiver::Written RowsReceiver::begin(Moment now, const SnapshotMessage& m, 
     PROBE("a snapshot is installed");
     SIM_CHECK(offered.index >= now_applied.index && !flushing(m.group));
     if (const Written marked = discard(m.group, now_applied, m.number); marked != Written::kYes) return marked;
-    Installation in;
-    in.from = m.from;
-    in.number = m.number;
-    in.applied = std::move(offered);
-    in.asked = in.heard = now.monotonic;
-    installing_[m.group] = std::move(in);
+    installing_[m.group] = {
+        .from = m.from, .number = m.number, .applied = std::move(offered), .asked = now.monotonic, .heard = now.monotonic};
     frames.say(SnapshotMessage{m.group, m.to, m.from, m.number, AskRows{true, 0}});
     return Written::kYes;
 }
@@ -69,11 +65,11 @@ RowsReceiver::Written RowsReceiver::take(Moment now, const SnapshotMessage& m, R
     return Written::kYes;
 }
 
-std::vector<RowsReceiver::Installed> RowsReceiver::flushed(u64 flush) {
-    std::vector<Installed> all;
+std::map<GroupId, RowsReceiver::Installation> RowsReceiver::flushed(u64 flush) {
+    std::map<GroupId, Installation> all;
     for (auto& [group, in] : installing_)
-        if (in.flush != 0 && in.flush <= flush) all.push_back({group, in.from, in.number, in.part, std::move(in.applied)});
-    for (const Installed& one : all) installing_.erase(one.group);
+        if (in.flush != 0 && in.flush <= flush) all[group] = std::move(in);
+    for (const auto& [group, _] : all) installing_.erase(group);
     return all;
 }
 

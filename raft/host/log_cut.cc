@@ -1,34 +1,46 @@
-#include "raft/log/log_cut.h"
+#include "raft/host/log_cut.h"
+
+#include <algorithm>
 
 namespace skua::raft {
 
+std::vector<GroupId> LogCut::lagging(const Server& server) const {
+    std::vector<GroupId> all;
+    for (const auto& [id, index] : held_)
+        if (server.replicas().at(id)->log().lags(index)) all.push_back(id);
+    return all;
+}
+
 bool LogCut::worthIt(const Server& server) const {
     u64 bytes = 0;
-    for (const GroupId group : server.lagging(held_)) bytes += server.carrySize(group);
+    for (const GroupId group : lagging(server)) bytes += server.replicas().at(group)->log().carrySize();
     return closed_.size() * segmentBytes_ >= kCutWorth * bytes;
 }
 
 LogCut::Do LogCut::next(Server& server, const std::vector<u64>& closed, Monotonic now) {
-    if (server.keepsLog()) giveUp();
+    // Nothing may go while a group is down whose past is not known whole.
+    const bool keeps = std::ranges::any_of(server.replicas(), [](const auto& g) { return g.second->log().pastUnknown(); });
+    if (keeps) giveUp();
     if (step_ == Step::kIdle) {
-        if (closed.empty() || server.keepsLog()) return Do::kNothing;
+        if (closed.empty() || keeps) return Do::kNothing;
         closed_ = closed;
         // All of closed segments is durable when a write behind them is. Then what they hold must be applied.
-        upTo_ = server.lastWrite();
+        upTo_ = server.writes().lastWrite();
         since_ = now;
         step_ = Step::kDurable;
     }
     const bool patient = now.value < since_.value + kCutPatienceNs;
     if (step_ == Step::kDurable) {
-        if (server.durableWrite() < upTo_) {
+        if (server.writes().durableWrite() < upTo_) {
             if (!patient) giveUp(); // no room, say
             return idle() ? Do::kNothing : Do::kWait;
         }
-        held_ = server.durableIndexes();
+        held_.clear();
+        for (const auto& [id, g] : server.replicas()) held_[id] = g->log().durableIndex();
         step_ = Step::kApplied;
     }
     if (step_ == Step::kApplied) {
-        if (!server.lagging(held_).empty()) {
+        if (!lagging(server).empty()) {
             if (patient) return Do::kWait;
             if (!worthIt(server)) {
                 giveUp();
@@ -37,16 +49,16 @@ LogCut::Do LogCut::next(Server& server, const std::vector<u64>& closed, Monotoni
         }
         // Before the flush: what is applied while it goes on may not be in it.
         applied_ = server.appliedIndexes();
-        due_ = server.lagging(held_);
+        due_ = lagging(server);
         step_ = Step::kFlush;
     }
     if (step_ == Step::kCarry) {
         // One after the other: each is in memory twice until it is written.
-        if (server.carrying()) return Do::kWait;
+        if (server.writes().carrying()) return Do::kWait;
         if (!due_.empty()) {
             const GroupId group = due_.back();
             due_.pop_back();
-            if (server.carry(group, applied_[group])) return Do::kWait;
+            if (server.replicas().at(group)->log().carry(applied_[group])) return Do::kWait;
             giveUp();
             return Do::kNothing;
         }

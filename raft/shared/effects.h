@@ -56,6 +56,11 @@ struct Effects {
     bool rows_refused =
         false; // the disk refused a write, and not for lack of room: the process has to end; its next start replays the log
     bool mend_log = false; // the process has to start again with what is left of its log
+
+    // Answers a request to the host whose reply has no content.
+    void answerHost(u64 token, const Error& error) {
+        host_replies.push_back({token, error.code == Code::Ok ? Result<std::string>(std::string()) : error});
+    }
 };
 
 } // namespace skua::raft
