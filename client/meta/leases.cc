@@ -45,7 +45,7 @@ bool Leases::anyTaken() const {
     return std::ranges::any_of(sessions_, [](const auto& one) { return one.second->hasTaken(); });
 }
 
-void Leases::letGo(InodeId inode) {
+void Leases::giveUp(InodeId inode) {
     LeasedTree* tree = treeIn(inode.shard());
     if (!tree) return;
     if (sessionIn(inode.shard())->holds(inode)) recalled(inode);
@@ -113,7 +113,7 @@ Task<Result<>> Leases::makeWay(SessionPtr session) {
 
 Task<Result<>> Leases::makeWayFor(GroupId group, std::vector<InodeId> inodes) {
     std::erase(inodes, InodeId{});
-    for (const InodeId inode : inodes) letGo(inode);
+    for (const InodeId inode : inodes) giveUp(inode);
     std::vector<SessionPtr> earlier;
     for (const auto& [shard, session] : sessions_) {
         const bool touched = groupOf(shard) == group || std::ranges::count(inodes, shard, &InodeId::shard) > 0;
@@ -148,7 +148,7 @@ Task<Result<shard::CommitFile::Reply>> Leases::send(GroupId group, shard::Commit
     const auto ready = co_await makeWayFor(group, touched);
     Result<shard::CommitFile::Reply> reply = ready ? Error(Code::Io) : ready.error();
     if (ready) reply = co_await caller_.mutate(group, std::move(request));
-    if (!reply) letGo(dir);
+    if (!reply) giveUp(dir);
     else if (LeasedTree* still = treeIn(dir.shard())) still->fill(dir, name, *reply);
     co_return reply;
 }

@@ -51,7 +51,7 @@ public:
     // Before a program removes `victim` from `dir`. Afterwards the client has both leases, or none on `victim`.
     Task<Result<>> beforeRemoving(InodeId dir, InodeId victim);
     // The client decides nothing about this inode from now on.
-    void letGo(InodeId inode);
+    void giveUp(InodeId inode);
     void recalled(InodeId dir);
     bool settled(ShardId shard) const;
     // Waits until the decisions so far are committed: those in this shard, and with Commit::kLater also all others.

@@ -2,7 +2,7 @@
 //
 // The shard keeps other clients out of a leased directory, but not the holder. So no change of this client may reach the
 // directory outside a batch after the grant. The client asks only while none is under way, and one that begins later gives the
-// lease up (Leases::letGo).
+// lease up (Leases::giveUp).
 #include "client/meta/leases.h"
 
 namespace skua::client {
@@ -49,7 +49,7 @@ Task<Result<>> Leases::beforeRemoving(InodeId dir, InodeId victim) {
             CO_TRY_OK(co_await learn(victim, any));
         }
     }
-    if (!holds(dir)) letGo(victim); // faster than a recall
+    if (!holds(dir)) giveUp(victim); // faster than a recall
     co_return Ok{};
 }
 

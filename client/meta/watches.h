@@ -46,9 +46,9 @@ public:
     // While an Asking lives: the request should await begun() before it is sent. That waits at most a quarter of a second.
     bool beginning(ShardId shard) const;
     Task<> begun(ShardId shard);
-    // The watch of this shard goes on until letGo() has been called as often as keep().
+    // The watch of this shard goes on until release() has been called as often as keep().
     void keep(ShardId shard);
-    void letGo(ShardId shard) { shards_[shard].kept--; }
+    void release(ShardId shard) { shards_[shard].kept--; }
     // Afterwards the listener has heard of every change that was committed before this call. It hears that it has missed the
     // notices of a shard that does not answer within a second. Servers of earlier releases cannot be asked.
     Task<> catchUp();

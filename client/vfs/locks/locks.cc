@@ -82,7 +82,7 @@ Task<Result<>> seeUnderLock(Vfs& vfs, NodePtr node, Attributes now, bool everyth
 // With the file's turn. What others wrote under earlier locks is seen here afterwards, also under changes that are not committed.
 // `for_program`: so are their changes of names and other files.
 Task<Result<>> take(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted, bool for_program) {
-    vfs.client.metadata.leases.letGo(node->id);
+    vfs.client.metadata.leases.giveUp(node->id);
     CO_TRY_OK(co_await vfs.commits.makeDurable(node));
     if (!keptHere(*node)) {
         auto set = co_await setAtShard(vfs, node->id, wanted);
@@ -174,7 +174,7 @@ LocksOfFile::LocksOfFile(Vfs& vfs, InodeId inode) : vfs(vfs), inode(inode) {
 }
 
 LocksOfFile::~LocksOfFile() {
-    vfs.client.metadata.watches.letGo(inode.shard());
+    vfs.client.metadata.watches.release(inode.shard());
     vfs.client.metadata.locks.forget(inode);
     if (const auto known = vfs.locksOfFiles.find(inode); known != vfs.locksOfFiles.end() && known->second.expired())
         vfs.locksOfFiles.erase(known);
