@@ -1,4 +1,4 @@
-// LogCut: when old segments of the log may go, purely. Its owner (shell.cc, the simulator) asks next() every second or so, and
+// LogCut: when old segments of the log may go, purely. Its owner (host_log.h, the simulator) asks next() every second or so, and
 // every 20 ms while it is under way, and does what it says:
 //
 //   kFlush: settle the rows and flush them, then flushed() ─► kBegin: have the current segment begun, durably, then begun()

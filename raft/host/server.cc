@@ -390,6 +390,11 @@ std::map<GroupId, Index> Server::appliedIndexes() const {
     return all;
 }
 
+std::size_t Server::groupsWithRows() const {
+    const auto applied = [](const auto& g) { return g.second->rows().applied().index.value > 0; };
+    return static_cast<std::size_t>(std::ranges::count_if(groups_, applied));
+}
+
 std::string Server::voteRow(GroupId group) const {
     Replica* g = find(group);
     return g ? g->log().voteRow() : std::string();

@@ -110,6 +110,7 @@ public:
 
     std::vector<GroupStatus> status(Moment now) const;
     std::map<GroupId, Index> appliedIndexes() const;
+    std::size_t groupsWithRows() const; // that have applied something
 
     std::string voteRow(GroupId group) const; // what the log keeps whatever was applied, for the head of a segment
     const Replicas& replicas() const { return groups_; }

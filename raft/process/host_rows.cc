@@ -1,7 +1,10 @@
 #include "raft/process/host_rows.h"
 
+#include <unistd.h>
 #include <algorithm>
 #include "core/base/descriptors.h"
+#include "core/base/log.h"
+#include "raft/rows/replica_rows.h"
 
 namespace skua::raft {
 
@@ -9,7 +12,7 @@ Result<std::unique_ptr<HostRows>> HostRows::open(Ring& ring, const std::string& 
     store::RocksdbOptions options{.cache_bytes = cache_bytes, .several_writers = loops > 1};
     options.open_files = std::clamp<u64>(descriptorLimit() / 4, options.open_files, 1 << 16);
     TRY(auto database, store::KvRocksdb::open(dir, options));
-    std::unique_ptr<HostRows> rows(new HostRows(ring, loops));
+    std::unique_ptr<HostRows> rows(new HostRows(ring, dir, loops));
     rows->parts_.reserve(loops);
     rows->parts_.emplace_back(std::move(database));
     while (rows->parts_.size() < loops) rows->parts_.emplace_back(rows->database().forAnotherThread());
@@ -59,7 +62,7 @@ HostRows::Settled HostRows::settle(std::size_t loop) {
 }
 
 // All loops settle as soon as one buffer is full, so that they do it at the same time.
-HostRows::Settled HostRows::settle() {
+bool HostRows::settle() {
     std::vector<Settled> outcomes(parts_.size(), Settled::kYes);
     std::vector<GroupLoops::Job> jobs(parts_.size());
     for (std::size_t loop = 0; loop < parts_.size(); loop++)
@@ -70,12 +73,44 @@ HostRows::Settled HostRows::settle() {
         for (const GroupLoops::Job& job : jobs)
             if (job) job();
     }
-    return std::ranges::max(outcomes);
+    const Settled worst = std::ranges::max(outcomes);
+    if (worst == Settled::kRefused) endProcess();
+    return worst == Settled::kYes;
 }
 
-std::string HostRows::trouble() const {
+void HostRows::endProcess() const {
     const auto troubled = std::ranges::find_if(parts_, [](const Part& part) { return !part.below->trouble().empty(); });
-    return troubled == parts_.end() ? std::string() : troubled->below->trouble();
+    const std::string why = troubled == parts_.end() ? std::string() : troubled->below->trouble();
+    log::error("rows cannot be written, ending dir={} why=\"{}\"", dir_, why);
+    ::_exit(1);
+}
+
+Task<bool> HostRows::flush(Offload& offload) {
+    bool fine = false;
+    auto job = offload.run([&] { fine = database().flush(); });
+    co_await job;
+    co_return fine;
+}
+
+Task<> HostRows::fetch(Effects::Fetch fetch, std::size_t loop) {
+    constexpr unsigned kFetchers = 16; // a flash disk serves so many reads at once
+    if (fetch.recent && settle(loop) == Settled::kRefused) endProcess();
+    std::optional<Offload>& threads = fetch.recent ? forChanges_ : forReads_;
+    if (!threads) threads.emplace(ring_, kFetchers, "fetch");
+    auto done = threads->run([&] { fetch.job(*database().prefetcher()); });
+    co_await done;
+    co_return Ok{};
+}
+
+Task<> HostRows::giveBack(GroupId group) {
+    if (!compactor_) compactor_.emplace(ring_, 1, "compact");
+    const std::string from = prefixOf(group), to = wire::afterPrefix(from);
+    bool fine = false;
+    auto done = compactor_->run([&] { fine = database().flush() && database().compact(from, to); });
+    co_await done;
+    if (fine) log::info("the space of a group that has left is free group={}", numberOf(group));
+    else log::warn("the space of a group that has left is freed only by later compactions group={}", numberOf(group));
+    co_return Ok{};
 }
 
 } // namespace skua::raft

@@ -1,16 +1,21 @@
 // HostRows: the database of a metadata server, with a buffer for each of its event loops (group_loops.h) and their threads.
 //
-// The threads start when they first get work. It belongs to the ring's thread.
+// Work that waits for the disk runs on further threads. All threads start when they first get work. It belongs to the ring's
+// thread.
 #pragma once
 
 #include <condition_variable>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <vector>
 #include "core/async/loops.h"
+#include "core/async/offload.h"
+#include "core/async/task.h"
 #include "core/store/kv_rocksdb.h"
 #include "core/store/row_buffer.h"
+#include "raft/shared/effects.h"
 #include "raft/shared/group_loops.h"
 
 namespace skua::raft {
@@ -26,13 +31,18 @@ public:
     GroupLoops::Others ofOtherLoops();
 
     bool wantsSettling() const;
-    enum class Settled : u8 { kYes, kNoRoom, kRefused };
-    // Hands down what all loops have gathered.
-    Settled settle();
-    // The same for one loop.
-    Settled settle(std::size_t loop);
-    // The last refusal, in RocksDB's words.
-    std::string trouble() const;
+    // Hands what all loops have gathered down to the database. False: it has no room just now. If the disk refuses the rows for
+    // another reason, the process ends.
+    bool settle();
+    // Without rows there is no answer to give. A restart replays what was applied.
+    [[noreturn]] void endProcess() const;
+
+    // Makes what is settled durable; false if that fails.
+    Task<bool> flush(Offload& offload);
+    // Runs the job, whose group is on that loop. Changes have threads of their own, so that they do not wait behind many reads.
+    Task<> fetch(Effects::Fetch fetch, std::size_t loop);
+    // Gives the disk back the space of a group whose rows were dropped. Groups take turns.
+    Task<> giveBack(GroupId group);
 
 private:
     struct Part {
@@ -40,14 +50,20 @@ private:
         std::unique_ptr<store::KvRocksdb> below;
         store::RowBuffer buffer;
     };
-    HostRows(Ring& ring, unsigned loops) : threads_(ring, loops - 1, "group loop") {}
+    enum class Settled : u8 { kYes, kNoRoom, kRefused };
+    HostRows(Ring& ring, std::string dir, unsigned loops)
+        : ring_(ring), dir_(std::move(dir)), threads_(ring, loops - 1, "group loop") {}
+    Settled settle(std::size_t loop);
     void runAll(std::span<const GroupLoops::Job> jobs);
 
+    Ring& ring_;
+    const std::string dir_;
     std::vector<Part> parts_;
     std::mutex lock_;
     std::condition_variable ended_;
     std::size_t running_ = 0; // guarded by lock_
     Loops threads_;
+    std::optional<Offload> forReads_, forChanges_, compactor_;
 };
 
 } // namespace skua::raft

@@ -31,8 +31,7 @@ Task<> MapFile::keep(Directory& directory) {
             co_await job;
             if (!done) log::warn("the cluster map is not kept why=\"{}\"", done.error().message());
         }
-        Sleep nap(ring_, kSecond);
-        co_await nap;
+        co_await sleepFor(ring_, kSecond);
         Event::Waiter due = directory.changed().wait(ring_, kMinute);
         if (directory.map().version == kept_.map.version && !newKeys()) (void)co_await due;
     }

@@ -1,7 +1,10 @@
 #include "raft/process/presence.h"
 
 #include <unistd.h>
+#include <algorithm>
 #include "core/base/log.h"
+#include "core/base/version.h"
+#include "core/cluster/key_client.h"
 #include "core/cluster/name_claim.h"
 
 namespace skua::raft {
@@ -9,9 +12,28 @@ namespace skua::raft {
 namespace {
 constexpr u64 kHeartbeatNs = kSecond;
 constexpr std::size_t kMostTold = 64; // groups in a heartbeat; the next ones go with the next
+constexpr u64 kAnnounceNs = 5 * kSecond;
+constexpr u64 kSoonNs = 200 * kMillisecond;  // while the level rises, and until the registry knows this process
+constexpr u64 kJustStartedNs = 10 * kSecond; // a new cluster should have its level before the first programs use it
 } // namespace
 
-Task<> Presence::keep(registry::Register self, std::string dir, const Server& server, std::function<void()> anew) {
+Presence::Presence(Ring& ring, Offload& offload, Peers& peers, DataDir& dir, net::Gate& gate)
+    : ring_(ring),
+      offload_(offload),
+      directory_(peers.directory()),
+      dir_(dir),
+      gate_(gate),
+      registrar_(peers.makeCaller(ClientId{randomFromKernel() | 1}, {.total_ns = 0})) {}
+
+void Presence::start(registry::Register self, Server& server, std::function<void()> anew) {
+    static constexpr bool kStopping = false;
+    ring_.spawn(followMap(ring_, registrar_, directory_, kStopping));
+    ring_.spawn(keep(std::move(self), server, std::move(anew)));
+    ring_.spawn(followLevel(server));
+    ring_.spawn(registry::followKeys(registrar_, gate_, [this] { directory_.changed().pulse(); }, [] { return kStopping; }));
+}
+
+Task<> Presence::keep(registry::Register self, const Server& server, std::function<void()> anew) {
     registry::NameClaim claim(ring_, self.name, self.address);
     while (true) {
         if (id_.value == 0) {
@@ -29,11 +51,10 @@ Task<> Presence::keep(registry::Register self, std::string dir, const Server& se
             if (!reply) {
                 log::warn("registration failed why=\"{}\"", reply.error().message());
                 if (reply.error().code == Code::Stale) { // of a past that the cluster has left
-                    log::error("this server was locked out by recover-group, ending dir={}", dir);
+                    log::error("this server was locked out by recover-group, ending dir={}", dir_.path());
                     ::_exit(1);
                 }
-                Sleep nap(ring_, kSecond);
-                co_await nap;
+                co_await sleepFor(ring_, kSecond);
                 continue;
             }
             if (reply->anew) anew();
@@ -106,6 +127,50 @@ void Presence::tellLed(const Server& server) {
     for (const auto& [group, term] : told_)
         if (!led.contains(group)) log::info("leads no more group={} term={}", numberOf(group), term.value);
     told_ = std::move(led);
+}
+
+Task<> Presence::followLevel(Server& server) {
+    const Monotonic settled{ring_.now().value + kJustStartedNs};
+    while (true) {
+        bool soon = id_.value == 0;
+        if (!soon) {
+            registry::Announce self;
+            self.server = id_;
+            self.incarnation = incarnation_;
+            self.release = kRelease;
+            self.level = kLevel;
+            self.format = dir_.format();
+            self.groups = server.leastLevel();
+            self.hold = dir_.hold();
+            // An error: the registry's leader runs release 2, which does not know this, or another process has our name.
+            const auto told = co_await registrar_.query(kRegistryGroup, self);
+            if (told) {
+                server.setReadyLevel(told->ready);
+                const bool rises =
+                    told->ready < std::max(told->level, self.format) || (self.groups != 0 && self.groups < told->ready);
+                soon = co_await storeLevel(*told);
+                soon = soon || rises || (told->ready < kLevel && ring_.now() < settled);
+            }
+        }
+        Sleep nap(ring_, toNextMultiple(ring_.now(), soon ? kSoonNs : kAnnounceNs));
+        co_await nap;
+    }
+    co_return Ok{};
+}
+
+Task<bool> Presence::storeLevel(registry::Announce::Reply told) {
+    if (told.level <= dir_.format() && told.hold.said <= dir_.hold().said) co_return false;
+    Result<> done = Ok{};
+    auto job = offload_.run([&] {
+        if (told.level > dir_.format()) done = dir_.raiseFormat(told.level);
+        if (done && told.hold.said > dir_.hold().said) done = dir_.setHold(told.hold);
+    });
+    co_await job;
+    static log::OncePerSecond often;
+    if (done) log::info("follows the cluster's level format={} hold={}", dir_.format(), dir_.hold().held);
+    else if (often.allow())
+        log::error("cannot follow the cluster's level level={} why=\"{}\"", told.level, done.error().message());
+    co_return done.has_value();
 }
 
 } // namespace skua::raft

@@ -1,5 +1,9 @@
-// Presence: a process registers by its name, then beats once a second: that it lives, what it leads, and the members of
-// groups that the map does not have yet. Ends the process when another one has its name, or its copy was abandoned.
+// Presence: what a metadata server says to the registry, and hears from it.
+//
+// The process registers by its name, then beats once a second: that it lives, what it leads, and the members of groups that the
+// map does not have yet. It ends when another process has its name, or its copy was abandoned. It follows the map and the named
+// keys. It announces what its release can do, writes a new level into its folder, and lets the groups that it leads rise once all
+// servers have done so (registry/levels.h).
 //
 // Belongs to the ring's thread.
 #pragma once
@@ -14,33 +18,35 @@
 #include "core/net/group_caller.h"
 #include "core/net/security/gate.h"
 #include "raft/host/server.h"
-#include "raft/process/directory.h"
+#include "raft/process/data_dir.h"
+#include "raft/process/peers.h"
 
 namespace skua::raft {
 
 class Presence {
 public:
-    Presence(Ring& ring, net::GroupCaller& registrar, const Directory& directory, net::Gate& gate)
-        : ring_(ring), registrar_(registrar), directory_(directory), gate_(gate) {}
+    Presence(Ring& ring, Offload& offload, Peers& peers, DataDir& dir, net::Gate& gate);
 
-    // For ever. `dir` is named when the process must end; `anew` is called when it shall begin again with an empty store.
-    Task<> keep(registry::Register self, std::string dir, const Server& server, std::function<void()> anew);
-    // Whoever asks the registry shall know at once who leads; and the log tells it, for who has to explain a pause.
+    // From now on, it runs until the process ends. It calls `anew` when the process must begin again with an empty store.
+    void start(registry::Register self, Server& server, std::function<void()> anew);
+    // Reports changes of leadership to the registry at once, and to the log.
     void note(const Server& server);
     Event& changed() { return changed_; }
-    // As the registry knows this process; server 0: it does not yet.
-    ServerId id() const { return id_; }
-    Incarnation incarnation() const { return incarnation_; }
 
 private:
+    Task<> keep(registry::Register self, const Server& server, std::function<void()> anew);
     std::vector<registry::GroupRow> otherThanMapped(const Server& server) const;
     void tellLed(const Server& server);
+    Task<> followLevel(Server& server);
+    Task<bool> storeLevel(registry::Announce::Reply told); // True: there is something new to announce.
 
     Ring& ring_;
-    net::GroupCaller& registrar_;
-    const Directory& directory_;
+    Offload& offload_;
+    Directory& directory_;
+    DataDir& dir_;
     net::Gate& gate_;
-    ServerId id_;
+    net::GroupCaller registrar_;
+    ServerId id_; // 0: the registry does not know this process yet
     Incarnation incarnation_;
     Event changed_;
     std::size_t leads_ = 0;

@@ -71,7 +71,7 @@ bool RoomWatch::lookAtFolder(Server& server) {
     return false;
 }
 
-Task<> RoomWatch::watch(Server& server, SegmentLog& log, store::KvRocksdb& rows, Event& changed) {
+Task<> RoomWatch::watch(Server& server, const SegmentLog& log, store::KvRocksdb& rows, Event& changed) {
     for (bool reserved = false;;) {
         const Room room = roomOf(dir_, segmentBytes_);
         const bool none = log.cramped() || rows.waitsForRoom(), there = lookAtFolder(server);
@@ -93,8 +93,7 @@ Task<> RoomWatch::watch(Server& server, SegmentLog& log, store::KvRocksdb& rows,
             auto job = offload_.run([&] { reserved = makeReserve(); });
             co_await job;
         }
-        Sleep nap(ring_, toNextMultiple(ring_.now(), kRoomCheckNs));
-        co_await nap;
+        co_await sleepFor(ring_, toNextMultiple(ring_.now(), kRoomCheckNs));
     }
 }
 

@@ -65,7 +65,7 @@ public:
     bool sparesDisk() const { return frugal_ && roomOf(dir_, segmentBytes_).free >= 4 * kMostLeastRoom; }
     bool folderLost() const { return !lost_.empty(); }
     // For ever; `changed` is pulsed when it has become low or has not been so any more.
-    Task<> watch(Server& server, SegmentLog& log, store::KvRocksdb& rows, Event& changed);
+    Task<> watch(Server& server, const SegmentLog& log, store::KvRocksdb& rows, Event& changed);
 
 private:
     bool makeReserve() const;          // blocking

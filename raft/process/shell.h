@@ -2,24 +2,21 @@
 // (server.h) says. A turn: take all that has arrived, step, one batch to the log; when it is durable apply,
 // answer. Nothing else decides anything.
 //
+//   host_log.h, host_rows.h   the disk          peers.h      the other metadata servers
+//   open_requests.h           the clients       presence.h   the registry
+//
 // Crash-only: SIGTERM ends the process where it is; what was acknowledged is in the log, and the next start
 // replays it from the applied index that RocksDB flushed last.
 #pragma once
 
 #include <functional>
-#include <map>
 #include <memory>
+#include <optional>
 #include <string>
-#include "core/async/offload.h"
 #include "core/base/flags.h"
-#include "core/net/pool.h"
-#include "core/net/server.h"
-#include "raft/host/server.h"
-#include "raft/log/segment_log.h"
-#include "raft/process/data_dir.h"
-#include "raft/process/directory.h"
+#include "core/cluster/registry_messages.h"
 #include "raft/process/open_requests.h"
-#include "raft/process/room_watch.h"
+#include "raft/state_machine.h"
 
 namespace skua::raft {
 

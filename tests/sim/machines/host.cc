@@ -411,7 +411,7 @@ void Host::flushRows() {
     });
 }
 
-// As raft/process/shell.cc's flushes().
+// As raft/process/host_log.cc:cut.
 void Host::dropSegments() {
     Machine& m = machine_;
     if (m.broken != Machine::Broken::kNo) return cut_.giveUp();

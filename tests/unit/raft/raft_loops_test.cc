@@ -209,7 +209,7 @@ TEST(HostRows, ThreadsWriteIntoOneDatabase) {
             work.push_back({group, kRows, job});
         }
         loops.spread(work);
-        EXPECT_EQ(rows->settle(), HostRows::Settled::kYes);
+        EXPECT_TRUE(rows->settle());
     }
     EXPECT_EQ(std::set(threads.begin(), threads.end()).size(), kLoops);
     u64 found = 0;

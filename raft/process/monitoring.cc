@@ -1,4 +1,4 @@
-#include "raft/process/observed.h"
+#include "raft/process/monitoring.h"
 
 #include <fmt/format.h>
 #include "core/base/version.h"
@@ -12,7 +12,6 @@ std::string nameOf(GroupId group) {
     if (group == kCoordinatorGroup) return "cdc";
     return fmt::format("shard:{}", numberOf(group));
 }
-} // namespace
 
 net::Observed observed(const Server& server, const LagWatch& lag, const std::string& role, Moment now) {
     net::Observed all;
@@ -49,6 +48,26 @@ net::Observed observed(const Server& server, const LagWatch& lag, const std::str
     if (server.clockIsWrong())
         all.troubles.push_back("The clock of this machine is over a minute from that of most other servers.");
     return all;
+}
+
+} // namespace
+
+Task<> Monitoring::publish(const Server& server, const net::Server& network, std::string role) {
+    while (true) {
+        net::Observed seen = observed(server, lag_, role, {ring_.now(), ring_.wall()});
+        network.observe(seen.samples);
+        monitor_.publish(std::move(seen));
+        co_await sleepFor(ring_, toNextMultiple(ring_.now(), net::kObserveNs));
+    }
+}
+
+// It waits for nothing but the clock, because a disk that hangs is one cause of lag.
+Task<> Monitoring::watchLag(Server& server, const registry::ClusterMap& map, u64 store) {
+    while (true) {
+        co_await sleepFor(ring_, toNextMultiple(ring_.now(), kSecond));
+        lag_.look(server, map, store, ring_.now());
+        server.setTrouble("lag", lag_.trouble());
+    }
 }
 
 } // namespace skua::raft

@@ -1,32 +1,66 @@
-#include "raft/process/registry_peers.h"
+#include "raft/process/peers.h"
 
 #include <algorithm>
 #include "core/base/log.h"
 
 namespace skua::raft {
 
-Task<Result<RegistryPeers::Found>> RegistryPeers::whoIs(net::Address address) {
-    net::Message message;
-    message.kind = net::Kind::kHost;
-    message.body = net::encodeRequest(HostStatus{});
-    CO_TRY(const net::Message answer, co_await pool_.call(address, std::move(message), kSecond));
-    HostStatus::Reply reply;
-    if (!wire::decode(answer.body, reply)) co_return Error(Code::Corrupt, "a host's status does not decode");
-    co_return Found{address, reply.self, reply.name};
+namespace {
+constexpr u32 kMostFrames = 64; // under way to one host that wait for a connection or an answer
+constexpr u64 kAskNs = 500 * kMillisecond;
+} // namespace
+
+net::GroupCaller Peers::makeCaller(ClientId client, net::CallerLimits limits) {
+    return net::GroupCaller(ring_, pool_, directory_, client, Random(randomFromKernel()), limits);
 }
 
-Task<std::vector<RegistryPeers::Found>> RegistryPeers::whoIsThere() {
+void Peers::sendFrame(ServerId to, std::string body) {
+    Way& way = ways_[to];
+    const net::Address address = way.found.text.empty() ? directory_.addressOf(to) : way.found;
+    if (address.text.empty()) return lost_.set();
+    net::Message message{net::Kind::kRaft, std::move(body), {}};
+    const bool ask = ring_.now().value >= way.asked.value + kAskNs;
+    if (!ask && pool_.post(address, std::move(message))) return;
+    if (way.under_way >= kMostFrames) return;
+    way.under_way++;
+    way.asked = ring_.now();
+    tasks_.spawn(carryFrame(to, address, std::move(message)));
+}
+
+// Now and then one is to be answered: of a connection that leads nowhere any more TCP would tell late.
+Task<> Peers::carryFrame(ServerId to, net::Address address, net::Message message) {
+    const Monotonic asked = ring_.now();
+    auto taken = co_await pool_.call(address, std::move(message), kSecond);
+    ways_[to].under_way--;
+    if (!taken) {
+        if (taken.error().code == Code::OutcomeUnknown) pool_.drop(address, asked);
+        lost_.set();
+        if (ways_[to].found == address) ways_[to].found = {};
+        log::debug("frame lost to={} why=\"{}\"", to.value, taken.error().message());
+    }
+    co_return Ok{};
+}
+
+Task<Result<std::string>> Peers::askHost(net::Address address, std::string request, u64 limit_ns) {
+    net::Message message{net::Kind::kHost, std::move(request), {}};
+    CO_TRY(net::Message answer, co_await pool_.call(address, std::move(message), limit_ns));
+    co_return std::move(answer.body);
+}
+
+Task<std::vector<Peers::Found>> Peers::whoIsThere() {
     std::vector<Found> found;
     directory_.suspect(kRegistryGroup); // the configuration is read again
     const std::vector<net::Address> addresses = directory_.membersOf(kRegistryGroup);
+    const std::string request = net::encodeRequest(HostStatus{});
     for (const net::Address& address : addresses) {
-        auto one = co_await whoIs(address);
-        if (one) found.push_back(std::move(*one));
+        const auto answer = co_await askHost(address, request, kSecond);
+        if (HostStatus::Reply status; answer && wire::decode(*answer, status))
+            found.push_back({address, status.self, status.name});
     }
     co_return found;
 }
 
-Task<> RegistryPeers::form(registry::RegistryConfig config, u32 founders, u64 self, std::function<bool()> formless,
+Task<> Peers::formRegistry(registry::RegistryConfig config, u32 founders, u64 self, std::function<bool()> formless,
                            std::function<void(std::string)> here) {
     Monotonic since; // all are there
     while (formless()) {
@@ -50,10 +84,7 @@ Task<> RegistryPeers::form(registry::RegistryConfig config, u32 founders, u64 se
         std::partition(found.begin(), found.end(), [](const Found& f) { return f.self.server.value != 0; });
         for (std::size_t i = 0; i < found.size() && told; i++) {
             if (found[i].self.store == self) continue;
-            net::Message message;
-            message.kind = net::Kind::kHost;
-            message.body = format;
-            auto done = co_await pool_.call(found[i].address, std::move(message), 10 * kSecond);
+            const auto done = co_await askHost(found[i].address, format);
             if (done) continue;
             static log::OncePerSecond often;
             if (often.allow())
@@ -67,27 +98,17 @@ Task<> RegistryPeers::form(registry::RegistryConfig config, u32 founders, u64 se
     co_return Ok{};
 }
 
-Task<> RegistryPeers::find() {
+Task<> Peers::findRegistries() {
     while (true) {
         Event::Waiter due = lost_.wait();
         (void)co_await due;
-        Sleep nap(ring_, 200 * kMillisecond);
-        co_await nap;
+        co_await sleepFor(ring_, 200 * kMillisecond);
         lost_.reset();
         const std::vector<Found> found = co_await whoIsThere();
         for (const Found& f : found)
-            if (f.self.server.value != 0) peers_[f.self.server] = f.address;
+            if (f.self.server.value != 0) ways_[f.self.server].found = f.address;
     }
     co_return Ok{};
-}
-
-void RegistryPeers::forget(ServerId server, const net::Address& address) {
-    if (auto at = peers_.find(server); at != peers_.end() && at->second == address) peers_.erase(at);
-}
-
-net::Address RegistryPeers::addressOf(ServerId server) const {
-    if (auto at = peers_.find(server); at != peers_.end()) return at->second;
-    return directory_.addressOf(server);
 }
 
 } // namespace skua::raft
