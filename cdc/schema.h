@@ -71,6 +71,7 @@ struct MetaKey {
     FIELDS()
 };
 using Metas = store::Table<'m', MetaKey, Meta>;
+inline Meta metaOf(const store::Reader& rows) { return Metas::get(rows, {}).value_or(Meta{}); }
 
 struct CrowdedRow {
     std::vector<ShardId> shards; // as in SetShards

@@ -15,24 +15,12 @@ namespace {
 
 constexpr u64 kMostLost = u64{1} << 32; // A recovery skips so many numbers.
 
-Meta metaOf(const store::Reader& r) { return Metas::get(r, {}).value_or(Meta{}); }
-
 // Such a transaction gets no new veto. A shard that was recovered, too, may have forgotten the step that gave a file its new
 // name, while another shard has removed the old one. Only going forward saves that file.
 bool isFromBeforeRecovery(const store::Reader& r, TxnId id) { return metaOf(r).last_txn.value - id.value >= kMostLost; }
 
 template <class Op>
 constexpr bool kAsks = Among<Op, Pending, Check, ListSnapshots>;
-
-std::vector<EntryName> namesOf(const Request& request) {
-    return std::visit(
-        [](const auto& op) -> std::vector<EntryName> {
-            using Op = std::remove_cvref_t<decltype(op)>;
-            if constexpr (kBegins<Op>) return Script<Op>::names(op);
-            else return {};
-        },
-        request);
-}
 
 bool hasShard(const store::Reader& r, ShardId shard) { return shard.value < metaOf(r).config.shards; }
 
@@ -66,9 +54,7 @@ TxnId firstOf(const store::Reader& r, const EntryName& name) {
 }
 
 bool mayStart(const store::Reader& r, TxnId id, const std::vector<EntryName>& names) {
-    for (const auto& name : names)
-        if (firstOf(r, name) != id) return false;
-    return true;
+    return std::ranges::all_of(names, [&](const EntryName& name) { return firstOf(r, name) == id; });
 }
 
 Result<Check::Reply> checkNow(const store::Reader& r, const Check& op) {
@@ -138,91 +124,82 @@ Result<> Coordinator::admit(const store::Reader&, raft::Time now, const raft::Co
         return Error(Code::Busy, "too many snapshots are being taken or deleted");
     if (!c.own && (flights_.size() >= kMaxRunning || waiting_ >= kMaxRunning))
         return Error(Code::Busy, "too many transactions are in flight");
-    return checkRequest(request);
+    const auto script = scriptOf(std::move(request));
+    return script ? script->check() : Ok{};
 }
 
 void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Command& c, raft::Outcome& out) {
     Request request;
     if (!wire::decode(c.body, request)) {
         out.answer = raft::Answer{Code::Invalid, {}};
-        return;
-    }
-    if (snapshots::isCommand(request)) {
+    } else if (snapshots::isCommand(request)) {
         snapshots_.rowsChanged();
         if (auto allowed = guard(c.limits, request); !allowed) out.answer = raft::Answer{allowed.error(), {}};
         else snapshots::apply(t, now, c, request, out);
-        return;
-    }
-    Meta meta = metaOf(t);
-    if (const auto* set = std::get_if<SetShards>(&request); set && c.server) {
-        out.answer = raft::answerOf(setShards(t, meta, *set));
-        return;
-    }
-    if (beginsTransaction(request)) {
-        Result<> ok = guard(c.limits, request);
-        if (ok) ok = checkRequest(request);
-        if (!ok) {
-            out.answer = raft::Answer{ok.error(), {}};
-            return;
-        }
-        if (meta.config.shards == 0) {
-            out.answer = raft::Answer{Error(Code::Unavailable, "the coordinator is not formatted yet"), {}};
-            return;
-        }
-        const TxnId id{++meta.last_txn.value};
-        Txn row;
-        row.client = c.client;
-        row.request = c.request;
-        row.body.value = wire::encode(request);
-        if (c.limits) row.confined_to = c.limits->volume;
-        const bool makes_volume = std::holds_alternative<MakeVolume>(request);
-        meta.volumes = meta.volumes || makes_volume || !row.confined_to.none();
-        if (makes_volume || std::holds_alternative<MakeDir>(request)) {
-            row.locks_first = meta.volumes;
-            const u64 counter = ++meta.last_directory;
-            row.dir = InodeId::make(InodeType::kDirectory, counter, shardOfDirectory(t, counter, meta.config.shards));
-        }
-        const auto names = namesOf(request);
-        for (const auto& name : names) Names::put(t, {name.dir, name.name, id}, {});
-        row.started = mayStart(t, id, names);
-        Txns::put(t, {id}, row);
-        Metas::put(t, {}, meta);
-        if (!row.started) {
-            PROBE("a transaction waits for another's name");
-            waiting_++;
-        }
-        if (leading_) logged_[id] = now.age;
-        touch(id);
-        return; // no answer yet: pending
-    }
-    if (!c.own) {
+    } else if (const auto* set = std::get_if<SetShards>(&request); set && c.server) {
+        out.answer = raft::answerOf(setShards(t, metaOf(t), *set));
+    } else if (beginsTransaction(request)) { // Unless it is refused, its answer comes when it ends.
+        if (const Result<> begun = begin(t, now, c, std::move(request)); !begun) out.answer = raft::Answer{begun.error(), {}};
+    } else if (!c.own) {
         out.answer = raft::Answer{Code::NotPermitted, {}};
-        return;
+    } else {
+        out.answer = raft::Answer{};
+        if (const auto* done = std::get_if<StepDone>(&request)) {
+            proceed(t, now, *done, out);
+        } else if (const auto* walk = std::get_if<WalkDone>(&request)) {
+            const Error error = walk->loop ? Error(Code::Invalid, "a directory cannot be moved below itself") : walk->error;
+            proceed(t, now, {walk->txn, walk->step, error, {}}, out);
+        }
     }
-    // The leader heard something of a transaction's current step, or it is late news of an earlier one.
-    TxnId id;
-    u32 step = 0;
-    Error error;
-    std::string reply;
-    if (auto* done = std::get_if<StepDone>(&request)) {
-        id = done->txn;
-        step = done->step;
-        error = done->error;
-        reply = done->reply.value;
-    } else if (auto* walk = std::get_if<WalkDone>(&request)) {
-        id = walk->txn;
-        step = walk->step;
-        error = walk->loop ? Error(Code::Invalid, "a directory cannot be moved below itself") : walk->error;
+}
+
+Result<> Coordinator::begin(store::Transaction& t, raft::Time now, const raft::Command& c, Request&& request) {
+    Meta meta = metaOf(t);
+    TRY_OK(guard(c.limits, request));
+    Txn row;
+    row.client = c.client;
+    row.request = c.request;
+    row.body.value = wire::encode(request);
+    if (c.limits) row.confined_to = c.limits->volume;
+    const bool makes_volume = std::holds_alternative<MakeVolume>(request);
+    const bool makes_directory = makes_volume || std::holds_alternative<MakeDir>(request);
+    const auto script = scriptOf(std::move(request));
+    TRY_OK(script->check());
+    if (meta.config.shards == 0) return Error(Code::Unavailable, "the coordinator is not formatted yet");
+    const TxnId id{++meta.last_txn.value};
+    meta.volumes = meta.volumes || makes_volume || !row.confined_to.none();
+    if (makes_directory) {
+        row.locks_first = meta.volumes;
+        const u64 counter = ++meta.last_directory;
+        row.dir = InodeId::make(InodeType::kDirectory, counter, shardOfDirectory(t, counter, meta.config.shards));
     }
-    out.answer = raft::Answer{};
+    const auto names = script->names();
+    for (const auto& name : names) Names::put(t, {name.dir, name.name, id}, {});
+    row.started = mayStart(t, id, names);
+    Txns::put(t, {id}, row);
+    Metas::put(t, {}, meta);
+    if (!row.started) {
+        PROBE("a transaction waits for another's name");
+        waiting_++;
+    }
+    if (leading_) logged_[id] = now.age;
+    touch(id);
+    return Ok{};
+}
+
+// The leader has heard something of a transaction's current step, or it is late news of an earlier one.
+void Coordinator::proceed(store::Transaction& t, raft::Time now, const StepDone& done, raft::Outcome& out) {
+    Meta meta = metaOf(t);
+    const TxnId id = done.txn;
     auto row = Txns::get(t, {id});
-    if (!row || row->step != step || !row->started) return;
+    if (!row || row->step != done.step || !row->started) return;
     touch(id);
     // A recovery has lost the making of the first volume. This directory is refused, and the next one is made.
-    if (error.code == Code::CrossDevice && !row->dir.none() && !std::exchange(meta.volumes, true)) Metas::put(t, {}, meta);
-    took(*row, error, reply, now);
-    const Due next = due(*row);
-    if (next.what == Due::What::kWalk && !row->wants_move) {
+    if (done.error.code == Code::CrossDevice && !row->dir.none() && !std::exchange(meta.volumes, true)) Metas::put(t, {}, meta);
+    const auto script = scriptOf(*row);
+    took(*script, *row, done.error, done.reply.value, now);
+    const Next next = due(*script, *row);
+    if (std::holds_alternative<Walk>(next) && !row->wants_move) {
         row->wants_move = true;
         if (moveHolder(t).value == 0) {
             meta.mover = id;
@@ -230,13 +207,10 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
         }
         Moves::put(t, {id}, {});
     }
-    if (next.what != Due::What::kAnswer) {
-        Txns::put(t, {id}, *row);
-        return;
-    }
-    out.late.push_back({row->client, row->request, answerOf(*row)});
-    auto original = requestOf(*row);
-    const auto names = original ? namesOf(*original) : std::vector<EntryName>{};
+    if (!std::holds_alternative<Finish>(next)) return Txns::put(t, {id}, *row);
+    out.late.push_back(
+        {row->client, row->request, row->back ? raft::Answer{row->failure, {}} : raft::Answer{{}, script->reply(*row)}});
+    const auto names = script->names();
     Txns::erase(t, {id});
     logged_.erase(id);
     for (const auto& name : names) Names::erase(t, {name.dir, name.name, id});
@@ -256,8 +230,8 @@ void Coordinator::apply(store::Transaction& t, raft::Time now, const raft::Comma
         if (waiting.value == 0) continue;
         auto other = Txns::get(t, {waiting});
         if (!other || other->started) continue;
-        auto others = requestOf(*other);
-        if (!others || !mayStart(t, waiting, namesOf(*others))) continue;
+        const auto others = findScript(*other);
+        if (!others || !mayStart(t, waiting, others->names())) continue;
         PROBE("a transaction may start, now that another has ended");
         other->started = true;
         if (waiting_ > 0) waiting_--;
@@ -322,52 +296,28 @@ void Coordinator::drive(const store::Reader& r, raft::Time now, TxnId id, raft::
         touch(id); // look again at the next tick
         return;
     }
-    const Due next = due(*row);
-    if (next.what == Due::What::kAnswer) return;
-    if (next.what == Due::What::kWalk) {
+    Next next = due(*scriptOf(*row), *row);
+    const char* const no_shard = "an id names a shard that is not there"; // Nobody would ever answer.
+    if (const auto* walk = std::get_if<Walk>(&next)) {
         if (moveHolder(r) != id) { // touched again when the lock is free
             PROBE("a directory move waits for the move lock");
             return;
         }
-        Flight flight{row->step, next.walk.from, next.walk.avoid, 0, true};
-        flights_[id] = flight;
-        shard::GetParent ask;
-        ask.dir = flight.at;
-        if (flight.at == flight.avoid) { // into itself
-            WalkDone done;
-            done.txn = id;
-            done.step = row->step;
-            done.loop = true;
-            leader.propose(net::encodeRequest(done));
-            return;
-        }
-        if (!hasShard(r, ask.dir.shard())) {
-            WalkDone done;
-            done.txn = id;
-            done.step = row->step;
-            done.error = Error(Code::NotFound, "an id names a shard that is not there");
-            leader.propose(net::encodeRequest(done));
-            return;
-        }
-        leader.call(groupOf(ask.dir.shard()), net::encodeRequest(ask), track(id, row->step));
-        return;
+        flights_[id] = {.step = row->step, .walk = *walk};
+        if (walk->from == walk->avoid) leader.propose(net::encodeRequest(WalkDone{id, row->step, /*loop=*/true, {}}));
+        else if (hasShard(r, walk->from.shard())) askParent(id, row->step, walk->from, leader);
+        else leader.propose(net::encodeRequest(WalkDone{id, row->step, /*loop=*/false, {Code::NotFound, no_shard}}));
+    } else if (auto* send = std::get_if<Send>(&next)) {
+        flights_[id] = {.step = row->step, .locking = std::holds_alternative<shard::LockEntry>(send->action)};
+        if (!hasShard(r, send->to))
+            return leader.propose(net::encodeRequest(StepDone{id, row->step, {Code::NotFound, no_shard}, {}}));
+        const shard::Step step{id, row->step, lowestUnfinished(r), std::move(send->action), row->confined_to};
+        leader.call(groupOf(send->to), net::encodeRequest(step), track(id, row->step));
     }
-    flights_[id] = Flight{row->step, {}, {}, 0, false, std::holds_alternative<shard::LockEntry>(next.send.action)};
-    if (!hasShard(r, next.send.to)) { // nobody would ever answer: an id of the request is made up
-        StepDone done;
-        done.txn = id;
-        done.step = row->step;
-        done.error = Error(Code::NotFound, "an id names a shard that is not there");
-        leader.propose(net::encodeRequest(done));
-        return;
-    }
-    shard::Step step;
-    step.txn = id;
-    step.step = row->step;
-    step.watermark = lowestUnfinished(r);
-    step.action = next.send.action;
-    step.confined_to = row->confined_to;
-    leader.call(groupOf(next.send.to), net::encodeRequest(step), track(id, row->step));
+}
+
+void Coordinator::askParent(TxnId id, u32 step, InodeId dir, raft::Leader& leader) {
+    leader.call(groupOf(dir.shard()), net::encodeRequest(shard::GetParent{dir}), track(id, step));
 }
 
 void Coordinator::lead(const store::Reader& r, raft::Time now, raft::Leader& leader) {
@@ -382,18 +332,14 @@ void Coordinator::lead(const store::Reader& r, raft::Time now, raft::Leader& lea
         });
     }
     snapshots_.lead(r, now, lowest_, leader, lastToken_);
-    const std::set<TxnId> now_due = std::move(touched_);
-    touched_.clear();
-    for (TxnId id : now_due) drive(r, now, id, leader);
+    for (const TxnId id : std::exchange(touched_, {})) drive(r, now, id, leader);
 }
 
 void Coordinator::heardOfStep(const store::Reader& r, raft::Time now, TxnId id, const Result<std::string>& reply,
                               raft::Leader& leader) {
     Flight& flight = flights_.at(id);
     if (flight.late_lock) return leader.propose(net::encodeRequest(*flight.late_lock)); // The shard has the veto now.
-    StepDone done;
-    done.txn = id;
-    done.step = flight.step;
+    StepDone done{id, flight.step, {}, {}};
     if (!reply) done.error = explainVeto(reply.error());
     else if (reply->size() <= kMaxStepReply) done.reply.value = *reply; // A longer one is not ours, and does not decode.
     if (reply && flight.locking && isLate(id, now.age) && !isFromBeforeRecovery(r, id)) {
@@ -417,35 +363,30 @@ void Coordinator::heard(const store::Reader& r, raft::Time now, u64 token, const
     calls_.erase(call);
     auto flight = flights_.find(id);
     if (flight == flights_.end() || flight->second.step != step) return;
-    if (!flight->second.walking) return heardOfStep(r, now, id, reply, leader);
-    WalkDone done;
-    done.txn = id;
-    done.step = step;
-    if (!reply) {
-        done.error = reply.error();
-    } else {
-        shard::GetParent::Reply parent;
-        Flight& f = flight->second;
-        if (!wire::decode(*reply, parent)) done.error = Error(Code::Corrupt, "a shard's reply does not decode");
-        else if (f.at != kRoot) {
-            f.at = parent.parent;
-            if (f.at == f.avoid) {
-                PROBE("a walk up finds the directory that moves");
-                done.loop = true;
-            } else if (!f.at.wellFormed() || !f.at.isDirectory())
-                done.error = Error(Code::NotFound, "a directory on the way up is gone");
-            else if (++f.depth > kMaxDepth) done.error = Error(Code::Invalid, "the directories are nested too deeply");
-            else if (f.at != kRoot && !hasShard(r, f.at.shard()))
-                done.error = Error(Code::NotFound, "a directory on the way up is nowhere");
-            else if (f.at != kRoot) {
-                shard::GetParent ask;
-                ask.dir = f.at;
-                leader.call(groupOf(ask.dir.shard()), net::encodeRequest(ask), track(id, step));
-                return;
-            }
-        }
+    if (flight->second.walk) heardOfWalk(r, id, reply, leader);
+    else heardOfStep(r, now, id, reply, leader);
+}
+
+void Coordinator::heardOfWalk(const store::Reader& r, TxnId id, const Result<std::string>& reply, raft::Leader& leader) {
+    Flight& flight = flights_.at(id);
+    const auto end = [&](bool loop, Error error) {
+        leader.propose(net::encodeRequest(WalkDone{id, flight.step, loop, std::move(error)}));
+    };
+    if (!reply) return end(false, reply.error());
+    shard::GetParent::Reply parent;
+    if (!wire::decode(*reply, parent)) return end(false, {Code::Corrupt, "a shard's reply does not decode"});
+    InodeId& at = flight.walk->from;
+    if (at == kRoot) return end(false, {});
+    at = parent.parent;
+    if (at == flight.walk->avoid) {
+        PROBE("a walk up finds the directory that moves");
+        return end(true, {});
     }
-    leader.propose(net::encodeRequest(done));
+    if (!at.wellFormed() || !at.isDirectory()) return end(false, {Code::NotFound, "a directory on the way up is gone"});
+    if (++flight.depth > kMaxDepth) return end(false, {Code::Invalid, "the directories are nested too deeply"});
+    if (at == kRoot) return end(false, {});
+    if (!hasShard(r, at.shard())) return end(false, {Code::NotFound, "a directory on the way up is nowhere"});
+    askParent(id, flight.step, at, leader);
 }
 
 void Coordinator::summarize(const store::Reader& r, raft::GroupSummary& summary) const {

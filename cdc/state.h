@@ -59,9 +59,8 @@ private:
     // What the leader has under way for a transaction; forgotten with the leadership.
     struct Flight {
         u32 step = 0;
-        InodeId at, avoid; // of a walk
+        std::optional<Walk> walk{}; // Its `from` is where it has come to.
         u32 depth = 0;
-        bool walking = false;
         bool locking = false;                // the step locks a name
         std::optional<StepDone> late_lock{}; // It is logged once a shard has the veto.
     };
@@ -69,6 +68,10 @@ private:
         TxnId txn;
         u32 step = 0;
     };
+    Result<> begin(store::Transaction& t, raft::Time now, const raft::Command& c, Request&& request);
+    void proceed(store::Transaction& t, raft::Time now, const StepDone& done, raft::Outcome& out);
+    void askParent(TxnId id, u32 step, InodeId dir, raft::Leader& leader);
+    void heardOfWalk(const store::Reader& r, TxnId id, const Result<std::string>& reply, raft::Leader& leader);
     void drive(const store::Reader& r, raft::Time now, TxnId id, raft::Leader& leader);
     void heardOfStep(const store::Reader& r, raft::Time now, TxnId id, const Result<std::string>& reply, raft::Leader& leader);
     u64 track(TxnId id, u32 step);

@@ -7,26 +7,18 @@
 
 namespace skua::cdc {
 
-template <class T>
-inline constexpr bool kBegins = Among<T, MakeDir, RemoveDir, Rename, Link, Exchange, UndeleteDir, MakeVolume, RemoveVolume>;
-
-// The request in a row; never of another kind than those that begin a transaction.
-Result<Request> requestOf(const Txn& t);
 bool beginsTransaction(const Request& request);
-Result<> checkRequest(const Request& request);
+// Null: the request begins no transaction.
+std::unique_ptr<Script> scriptOf(Request&& request);
+// Null: the row's request does not decode.
+std::unique_ptr<Script> findScript(const Txn& t);
+// The same for a transaction that has started. Its request has decoded before.
+std::unique_ptr<Script> scriptOf(const Txn& t);
 
-// What the row's current phase is to do now. Skips phases that have nothing to do by moving `t` on.
-struct Due {
-    enum class What : u8 { kStep, kWalk, kAnswer } what{};
-    Send send; // kStep
-    Walk walk; // kWalk
-};
-Due due(Txn& t);
+// What the row's current phase is to do now; Finish: answer the client. Skips phases that have nothing to do by moving `t` on.
+Next due(const Script& script, Txn& t);
 
 // The current step was answered. Moves `t` on: next phase, backwards, or the same again later.
-void took(Txn& t, const Error& error, const std::string& reply, raft::Time now);
-
-// The client's answer of a transaction that is due kAnswer.
-raft::Answer answerOf(const Txn& t);
+void took(const Script& script, Txn& t, const Error& error, const std::string& reply, raft::Time now);
 
 } // namespace skua::cdc

@@ -6,15 +6,17 @@
 namespace skua::cdc {
 
 std::optional<Veto> vetoAfterLock(Txn row, const StepDone& lock, raft::Time now) {
-    took(row, lock.error, lock.reply.value, now);
-    Due next = due(row);
+    const auto script = scriptOf(row);
+    took(*script, row, lock.error, lock.reply.value, now);
+    Next next = due(*script, row);
     // A walk uses up a step number. If it fails, the veto may hit an unlock, which is then sent again under a new number.
-    for (; next.what == Due::What::kWalk; next = due(row)) took(row, {}, {}, now);
-    if (row.back || next.what != Due::What::kStep) return std::nullopt;
-    Veto veto{next.send.to, {}};
+    for (; std::holds_alternative<Walk>(next); next = due(*script, row)) took(*script, row, {}, {}, now);
+    const Send* send = std::get_if<Send>(&next);
+    if (row.back || !send) return std::nullopt;
+    Veto veto{send->to, {}};
     veto.step.txn = lock.txn;
     veto.step.step = row.step;
-    veto.step.action = shard::UnlockEntry{}; // No other step has an empty name, because checkRequest() refuses those.
+    veto.step.action = shard::UnlockEntry{}; // No other step has an empty name, because Script::check() refuses those.
     return veto;
 }
 

@@ -10,13 +10,10 @@ namespace {
 // Sustained, since the backup.
 constexpr u64 kTransactionsEachSecond = 1u << 17, kDirectoriesEachSecond = 1u << 15;
 
-bool unused(const store::Reader& rows) {
-    const Meta meta = Metas::get(rows, {}).value_or(Meta{});
-    return meta.last_directory == 0;
-}
+bool unused(const store::Reader& rows) { return metaOf(rows).last_directory == 0; }
 
 void raise(store::Transaction& rows, u64 seconds) {
-    Meta meta = Metas::get(rows, {}).value_or(Meta{});
+    Meta meta = metaOf(rows);
     meta.last_txn.value += raft::numbersSince(seconds, kTransactionsEachSecond);
     meta.last_directory =
         std::min(meta.last_directory + raft::numbersSince(seconds, kDirectoriesEachSecond), InodeId::kMaxCounter);

@@ -4,70 +4,55 @@
 
 namespace skua::cdc {
 
-template <>
-std::vector<EntryName> Script<Link>::names(const Link& op) {
-    return {{op.dir, op.name}};
-}
+namespace {
 
-template <>
-Result<> Script<Link>::check(const Link& op) {
-    TRY_OK(checkDirectory(op.dir));
-    if (!op.inode.wellFormed()) return Error(Code::Invalid, "the id is not an inode's");
-    if (op.inode.isDirectory()) return Error(Code::NotPermitted, "a directory has one name only");
-    return checkName(op.name);
-}
+class LinkScript final : public Script {
+public:
+    explicit LinkScript(Link op) : op_(std::move(op)) {}
 
-template <>
-Next Script<Link>::forward(const Txn& t, const Link& op) {
-    switch (t.phase) {
-        case 0: return lockEntry(op.dir, op.name, InodeId{}, true);
-        case 1: {
-            shard::AddLink add;
-            add.inode = op.inode;
-            add.quota = t.policy_a.quota_root;
-            add.volume = t.volume_a;
-            return Send{op.inode.shard(), add};
+    std::vector<EntryName> names() const override { return {{op_.dir, op_.name}}; }
+
+    Result<> check() const override {
+        TRY_OK(checkDirectory(op_.dir));
+        if (!op_.inode.wellFormed()) return Error(Code::Invalid, "the id is not an inode's");
+        if (op_.inode.isDirectory()) return Error(Code::NotPermitted, "a directory has one name only");
+        return checkName(op_.name);
+    }
+
+    Next forward(const Txn& t) const override {
+        switch (t.phase) {
+            case 0: return lockFreeEntry(op_.dir, op_.name);
+            case 1:
+                return Send{op_.inode.shard(),
+                            shard::AddLink{.inode = op_.inode, .quota = t.policy_a.quota_root, .volume = t.volume_a}};
+            case 2: return setEntry(op_.dir, op_.name, op_.inode);
+            default: return Finish{};
         }
-        case 2: {
-            shard::SetEntry set;
-            set.dir = op.dir;
-            set.name = op.name;
-            set.target = op.inode;
-            return Send{op.dir.shard(), set};
+    }
+
+    Next backward(const Txn& t) const override {
+        if (t.phase == 0) return unlockEntry(op_.dir, op_.name);
+        if (t.phase == 1) return Send{op_.inode.shard(), shard::DropLink{op_.inode}};
+        return Skip{};
+    }
+
+    Result<> took(Txn& t, const std::string& reply) const override {
+        if (t.phase != 0) return Ok{};
+        if (const auto locked = replyOf<shard::LockEntry::Reply>(reply)) {
+            t.policy_a.quota_root = locked->resolved.quota_root;
+            t.volume_a = locked->volume;
         }
-        default: return Finish{};
+        return Ok{};
     }
-}
 
-template <>
-Next Script<Link>::backward(const Txn& t, const Link& op) {
-    if (t.phase == 0) return unlockEntry(op.dir, op.name);
-    if (t.phase == 1) {
-        shard::DropLink drop;
-        drop.inode = op.inode;
-        return Send{op.inode.shard(), drop};
-    }
-    return Skip{};
-}
+    bool pointOfNoReturn(const Txn& t) const override { return t.phase == 2; }
 
-template <>
-Result<> Script<Link>::took(Txn& t, const Link&, const std::string& reply) {
-    if (t.phase != 0) return Ok{};
-    if (const auto locked = replyOf<shard::LockEntry::Reply>(reply)) {
-        t.policy_a.quota_root = locked->resolved.quota_root;
-        t.volume_a = locked->volume;
-    }
-    return Ok{};
-}
+private:
+    const Link op_;
+};
 
-template <>
-bool Script<Link>::pointOfNoReturn(const Txn& t, const Link&) {
-    return t.phase == 2;
-}
+} // namespace
 
-template <>
-std::string Script<Link>::reply(const Txn&, const Link&) {
-    return wire::encode(Link::Reply{});
-}
+std::unique_ptr<Script> makeScript(Link op) { return std::make_unique<LinkScript>(std::move(op)); }
 
 } // namespace skua::cdc

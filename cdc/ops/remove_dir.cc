@@ -1,69 +1,61 @@
-// RemoveDir: the name is locked, the directory closed if it is empty, then the name becomes a past entry.
+// RemoveDir, RemoveVolume: the name is locked, the directory closed if it is empty, then the name becomes a past entry.
 #include "cdc/ops/script.h"
 #include "core/data/names.h"
 
 namespace skua::cdc {
 
-template <>
-std::vector<EntryName> Script<RemoveDir>::names(const RemoveDir& op) {
-    return {{op.dir, op.name}};
-}
+namespace {
 
-template <>
-Result<> Script<RemoveDir>::check(const RemoveDir& op) {
-    TRY_OK(checkDirectory(op.dir));
-    return checkName(op.name);
-}
+class RemoveDirScript final : public Script {
+public:
+    RemoveDirScript(RemoveDir op, bool volume) : op_(std::move(op)), volume_(volume) {}
 
-template <>
-Next Script<RemoveDir>::forward(const Txn& t, const RemoveDir& op) {
-    switch (t.phase) {
-        case 0: return lockEntry(op.dir, op.name, InodeId{}, false);
-        case 1: {
-            shard::CloseDir close;
-            close.dir = t.there_a;
-            close.if_unused = op.if_unused;
-            return Send{t.there_a.shard(), close};
-        }
-        case 2: {
-            shard::RemoveEntry remove;
-            remove.dir = op.dir;
-            remove.name = op.name;
-            remove.past = true;
-            remove.target = t.there_a;
-            remove.remover = op.remover;
-            return Send{op.dir.shard(), remove};
-        }
-        default: return Finish{};
+    std::vector<EntryName> names() const override { return {{op_.dir, op_.name}}; }
+
+    Result<> check() const override {
+        TRY_OK(checkDirectory(op_.dir));
+        return checkName(op_.name);
     }
-}
 
-template <>
-Next Script<RemoveDir>::backward(const Txn& t, const RemoveDir& op) {
-    if (t.phase == 0) return unlockEntry(op.dir, op.name);
-    return Skip{};
-}
+    Next forward(const Txn& t) const override {
+        switch (t.phase) {
+            case 0: return lockEntry(op_.dir, op_.name);
+            case 1:
+                return Send{t.there_a.shard(), shard::CloseDir{.dir = t.there_a, .volume = volume_, .if_unused = op_.if_unused}};
+            case 2:
+                return Send{op_.dir.shard(),
+                            shard::RemoveEntry{
+                                .dir = op_.dir, .name = op_.name, .past = true, .target = t.there_a, .remover = op_.remover}};
+            default: return Finish{};
+        }
+    }
 
-template <>
-Result<> Script<RemoveDir>::took(Txn& t, const RemoveDir&, const std::string& reply) {
-    if (t.phase != 0) return Ok{};
-    TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
-    t.there_a = locked.there;
-    if (locked.there.none()) return Code::NotFound;
-    if (!locked.there.isDirectory()) return Code::NotDirectory;
-    return Ok{};
-}
+    Next backward(const Txn& t) const override {
+        if (t.phase == 0) return unlockEntry(op_.dir, op_.name);
+        return Skip{};
+    }
 
-template <>
-bool Script<RemoveDir>::pointOfNoReturn(const Txn& t, const RemoveDir&) {
-    return t.phase == 1;
-}
+    Result<> took(Txn& t, const std::string& reply) const override {
+        if (t.phase != 0) return Ok{};
+        TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
+        t.there_a = locked.there;
+        if (locked.there.none()) return Code::NotFound;
+        if (!locked.there.isDirectory()) return Code::NotDirectory;
+        return Ok{};
+    }
 
-template <>
-std::string Script<RemoveDir>::reply(const Txn& t, const RemoveDir&) {
-    RemoveDir::Reply reply;
-    reply.removed = t.there_a;
-    return wire::encode(reply);
-}
+    bool pointOfNoReturn(const Txn& t) const override { return t.phase == 1; }
+
+    std::string reply(const Txn& t) const override { return wire::encode(RemoveDir::Reply{t.there_a}); }
+
+private:
+    const RemoveDir op_;
+    const bool volume_; // The directory must be the top of a volume, or must not.
+};
+
+} // namespace
+
+std::unique_ptr<Script> makeScript(RemoveDir op) { return std::make_unique<RemoveDirScript>(std::move(op), false); }
+std::unique_ptr<Script> makeScript(RemoveVolume op) { return std::make_unique<RemoveDirScript>(std::move(op.top), true); }
 
 } // namespace skua::cdc

@@ -2,20 +2,22 @@
 
 namespace skua::cdc {
 
-Send lockEntry(InodeId dir, const std::string& name, InodeId expected, bool absent) {
-    shard::LockEntry lock;
-    lock.dir = dir;
-    lock.name = name;
-    lock.expected = expected;
-    lock.absent = absent;
-    return {dir.shard(), lock};
+Send lockEntry(InodeId dir, const std::string& name, InodeId expected) {
+    return {dir.shard(), shard::LockEntry{.dir = dir, .name = name, .expected = expected}};
 }
 
-Send unlockEntry(InodeId dir, const std::string& name) {
-    shard::UnlockEntry unlock;
-    unlock.dir = dir;
-    unlock.name = name;
-    return {dir.shard(), unlock};
+Send lockFreeEntry(InodeId dir, const std::string& name) {
+    return {dir.shard(), shard::LockEntry{.dir = dir, .name = name, .expected = {}, .absent = true}};
+}
+
+Send unlockEntry(InodeId dir, const std::string& name) { return {dir.shard(), shard::UnlockEntry{dir, name}}; }
+
+Send setEntry(InodeId dir, const std::string& name, InodeId target, bool past) {
+    return {dir.shard(), shard::SetEntry{.dir = dir, .name = name, .target = target, .past = past}};
+}
+
+Send setParent(InodeId dir, InodeId parent, const Policy& resolved) {
+    return {dir.shard(), shard::SetParent{.dir = dir, .parent = parent, .resolved = resolved, .created_in = {}}};
 }
 
 Result<> checkDirectory(InodeId dir) {

@@ -14,6 +14,7 @@
 // phases done are undone in falling order, and the error is the answer.
 #pragma once
 
+#include <memory>
 #include <optional>
 #include <variant>
 #include "cdc/schema.h"
@@ -40,47 +41,40 @@ struct EntryName {
     std::string name;
 };
 
-template <class Op>
-struct Script {
-    static std::vector<EntryName> names(const Op& op);
-    static Result<> check(const Op& op);              // of the request's shape
-    static Next forward(const Txn& t, const Op& op);  // what phase t.phase does
-    static Next backward(const Txn& t, const Op& op); // how the finished phase t.phase is undone
+// The steps of one request, which it owns.
+class Script {
+public:
+    virtual ~Script() = default;
+    virtual std::vector<EntryName> names() const = 0;
+    virtual Result<> check() const = 0;            // of the request's shape
+    virtual Next forward(const Txn& t) const = 0;  // what phase t.phase does
+    virtual Next backward(const Txn& t) const = 0; // how the finished phase t.phase is undone
     // The answer of phase t.phase: takes from it what later phases need. An error here turns it back.
-    static Result<> took(Txn& t, const Op& op, const std::string& reply);
-    static bool pointOfNoReturn(const Txn& t, const Op& op); // the success of phase t.phase
-    static std::string reply(const Txn& t, const Op& op);    // encoded Op::Reply
+    virtual Result<> took(Txn& t, const std::string& reply) const = 0;
+    virtual bool pointOfNoReturn(const Txn& t) const = 0; // the success of phase t.phase
+    // The request's encoded Reply.
+    virtual std::string reply(const Txn&) const { return wire::encode(Done{}); }
 };
 
-#define CDC_SCRIPT(Op)                                              \
-    template <>                                                     \
-    std::vector<EntryName> Script<Op>::names(const Op&);            \
-    template <>                                                     \
-    Result<> Script<Op>::check(const Op&);                          \
-    template <>                                                     \
-    Next Script<Op>::forward(const Txn&, const Op&);                \
-    template <>                                                     \
-    Next Script<Op>::backward(const Txn&, const Op&);               \
-    template <>                                                     \
-    Result<> Script<Op>::took(Txn&, const Op&, const std::string&); \
-    template <>                                                     \
-    bool Script<Op>::pointOfNoReturn(const Txn&, const Op&);        \
-    template <>                                                     \
-    std::string Script<Op>::reply(const Txn&, const Op&);
-CDC_SCRIPT(MakeDir)
-CDC_SCRIPT(RemoveDir)
-CDC_SCRIPT(Rename)
-CDC_SCRIPT(Link)
-CDC_SCRIPT(Exchange)
-CDC_SCRIPT(UndeleteDir)
-CDC_SCRIPT(MakeVolume)
-CDC_SCRIPT(RemoveVolume)
-#undef CDC_SCRIPT
+std::unique_ptr<Script> makeScript(MakeDir op);
+std::unique_ptr<Script> makeScript(MakeVolume op);
+std::unique_ptr<Script> makeScript(RemoveDir op);
+std::unique_ptr<Script> makeScript(RemoveVolume op);
+std::unique_ptr<Script> makeScript(Rename op);
+std::unique_ptr<Script> makeScript(Link op);
+std::unique_ptr<Script> makeScript(Exchange op);
+std::unique_ptr<Script> makeScript(UndeleteDir op);
 
 // --- what several scripts share -----------------------------------------------------------------------
 
-Send lockEntry(InodeId dir, const std::string& name, InodeId expected, bool absent);
+// Locks a name. If `expected` is given, the name must lead there.
+Send lockEntry(InodeId dir, const std::string& name, InodeId expected = {});
+// Locks a name that must not exist.
+Send lockFreeEntry(InodeId dir, const std::string& name);
 Send unlockEntry(InodeId dir, const std::string& name);
+// `past`: what the name led to becomes a past entry.
+Send setEntry(InodeId dir, const std::string& name, InodeId target, bool past = false);
+Send setParent(InodeId dir, InodeId parent, const Policy& resolved);
 Result<> checkDirectory(InodeId dir);
 template <class Reply>
 Result<Reply> replyOf(const std::string& bytes) {

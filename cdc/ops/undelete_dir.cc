@@ -4,88 +4,60 @@
 
 namespace skua::cdc {
 
-template <>
-std::vector<EntryName> Script<UndeleteDir>::names(const UndeleteDir& op) {
-    return {{op.to_dir, op.to_name}};
-}
+namespace {
 
-template <>
-Result<> Script<UndeleteDir>::check(const UndeleteDir& op) {
-    TRY_OK(checkDirectory(op.dir));
-    TRY_OK(checkDirectory(op.to_dir));
-    TRY_OK(checkDirectory(op.inode));
-    TRY_OK(checkName(op.name));
-    return checkName(op.to_name);
-}
+class UndeleteDirScript final : public Script {
+public:
+    explicit UndeleteDirScript(UndeleteDir op) : op_(std::move(op)) {}
 
-template <>
-Next Script<UndeleteDir>::forward(const Txn& t, const UndeleteDir& op) {
-    switch (t.phase) {
-        case 0: return lockEntry(op.to_dir, op.to_name, InodeId{}, true);
-        case 1: {
-            shard::LockPast lock;
-            lock.dir = op.dir;
-            lock.name = op.name;
-            lock.until = op.wall;
-            lock.expected = op.inode;
-            lock.volume = t.volume_a;
-            return Send{op.dir.shard(), lock};
-        }
-        case 2: {
-            shard::OpenDir open;
-            open.dir = op.inode;
-            open.parent = op.to_dir;
-            open.resolved = t.policy_a;
-            return Send{op.inode.shard(), open};
-        }
-        case 3: {
-            shard::SetEntry set;
-            set.dir = op.to_dir;
-            set.name = op.to_name;
-            set.target = op.inode;
-            return Send{op.to_dir.shard(), set};
-        }
-        case 4: {
-            shard::DropPast drop;
-            drop.dir = op.dir;
-            drop.name = op.name;
-            drop.until = op.wall;
-            return Send{op.dir.shard(), drop};
-        }
-        default: return Finish{};
+    std::vector<EntryName> names() const override { return {{op_.to_dir, op_.to_name}}; }
+
+    Result<> check() const override {
+        TRY_OK(checkDirectory(op_.dir));
+        TRY_OK(checkDirectory(op_.to_dir));
+        TRY_OK(checkDirectory(op_.inode));
+        TRY_OK(checkName(op_.name));
+        return checkName(op_.to_name);
     }
-}
 
-template <>
-Next Script<UndeleteDir>::backward(const Txn& t, const UndeleteDir& op) {
-    if (t.phase == 0) return unlockEntry(op.to_dir, op.to_name);
-    if (t.phase == 1) {
-        shard::UnlockPast unlock;
-        unlock.dir = op.dir;
-        unlock.name = op.name;
-        unlock.until = op.wall;
-        return Send{op.dir.shard(), unlock};
+    Next forward(const Txn& t) const override {
+        switch (t.phase) {
+            case 0: return lockFreeEntry(op_.to_dir, op_.to_name);
+            case 1:
+                return Send{
+                    op_.dir.shard(),
+                    shard::LockPast{
+                        .dir = op_.dir, .name = op_.name, .until = op_.wall, .expected = op_.inode, .volume = t.volume_a}};
+            case 2:
+                return Send{op_.inode.shard(), shard::OpenDir{.dir = op_.inode, .parent = op_.to_dir, .resolved = t.policy_a}};
+            case 3: return setEntry(op_.to_dir, op_.to_name, op_.inode);
+            case 4: return Send{op_.dir.shard(), shard::DropPast{op_.dir, op_.name, op_.wall}};
+            default: return Finish{};
+        }
     }
-    return Skip{};
-}
 
-template <>
-Result<> Script<UndeleteDir>::took(Txn& t, const UndeleteDir&, const std::string& reply) {
-    if (t.phase != 0) return Ok{};
-    TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
-    t.policy_a = locked.resolved;
-    t.volume_a = locked.volume;
-    return Ok{};
-}
+    Next backward(const Txn& t) const override {
+        if (t.phase == 0) return unlockEntry(op_.to_dir, op_.to_name);
+        if (t.phase == 1) return Send{op_.dir.shard(), shard::UnlockPast{op_.dir, op_.name, op_.wall}};
+        return Skip{};
+    }
 
-template <>
-bool Script<UndeleteDir>::pointOfNoReturn(const Txn& t, const UndeleteDir&) {
-    return t.phase >= 2;
-}
+    Result<> took(Txn& t, const std::string& reply) const override {
+        if (t.phase != 0) return Ok{};
+        TRY(auto locked, replyOf<shard::LockEntry::Reply>(reply));
+        t.policy_a = locked.resolved;
+        t.volume_a = locked.volume;
+        return Ok{};
+    }
 
-template <>
-std::string Script<UndeleteDir>::reply(const Txn&, const UndeleteDir&) {
-    return wire::encode(UndeleteDir::Reply{});
-}
+    bool pointOfNoReturn(const Txn& t) const override { return t.phase >= 2; }
+
+private:
+    const UndeleteDir op_;
+};
+
+} // namespace
+
+std::unique_ptr<Script> makeScript(UndeleteDir op) { return std::make_unique<UndeleteDirScript>(std::move(op)); }
 
 } // namespace skua::cdc

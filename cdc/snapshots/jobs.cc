@@ -31,7 +31,7 @@ Result<> checkSeries(const std::vector<Series>& all) {
 class Applying {
 public:
     Applying(store::Transaction& rows, raft::Time now, const raft::Command& command, raft::Outcome& outcome)
-        : rows_(rows), now_(now), command_(command), outcome_(outcome), meta_(Metas::get(rows, {}).value_or(Meta{})) {}
+        : rows_(rows), now_(now), command_(command), outcome_(outcome), meta_(metaOf(rows)) {}
 
     Result<> operator()(const CreateSnapshot& op) {
         TRY_OK(checkVolume(op.volume));

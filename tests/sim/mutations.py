@@ -40,7 +40,7 @@ MUTATIONS = [
     ("apply twice after a restart", [(GROUP, "handedOut_(rows.index),", "handedOut_(log_.has(rows.index) ? Index{rows.index.value - 1} : rows.index),")], None),
     ("take corruption for a tear", [("raft/log/segment_scan.cc", "return scan_.last_write + 1 > scan_.synced && !looked_[i].unreadable.contains(at);", "(void)i; (void)at; return true;")], None),
     ("a dropped segment forgets votes", [("raft/log/segment_writer.cc", "state_ ? state_(group) : std::string()", "std::string()")], None),
-    ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t, op)) return Skip{};", "case 2: if (!changesParent(t, op)) return unlockEntry(op.to_dir, op.to_name);")], None),
+    ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t)) return Skip{};", "case 2: if (!changesParent(t)) return unlockEntry(op_.to_dir, op_.to_name);")], None),
     ("two directory moves at once", [("cdc/state.cc", "if (moveHolder(r) != id) {", "if (false) {")], "cdc_test:CoordinatorTest.DirectoriesAreMovedOneAtATime"),
     ("a late lock is used", [("cdc/state.cc", "flight.locking && isLate(id, now.age)", "false && isLate(id, now.age)")], "late_locks_test:*"),
     ("a late lock is logged before its veto", [("cdc/state.cc", "flight.late_lock = done;", "flight.late_lock = done; leader.propose(net::encodeRequest(done));")],
