@@ -10,16 +10,6 @@ constexpr std::size_t kExpiredTogether = 1000;
 
 KeyMeta metaOfKeys(const store::Reader& rows) { return KeyMetas::get(rows, {}).value_or(KeyMeta{}); }
 
-template <class Wanted>
-std::vector<net::KeyRow> allThat(const store::Reader& rows, Wanted&& wanted) {
-    std::vector<net::KeyRow> found;
-    NamedKeys::scan(rows, NamedKeys::All{}, [&](const KeyName&, const net::KeyRow& key) {
-        if (wanted(key)) found.push_back(key);
-        return true;
-    });
-    return found;
-}
-
 // A list of changes cannot say that a row is gone, so everybody gets the whole list next.
 void erase(store::Transaction& rows, const std::vector<net::KeyRow>& gone) {
     if (gone.empty()) return;
@@ -56,7 +46,7 @@ net::KeyList listSince(const store::Reader& rows, u64 epoch, net::KeyVersion sin
         if (auto key = NamedKeys::get(rows, name)) list.keys.push_back(std::move(*key));
         return true;
     };
-    if (list.whole) list.keys = allThat(rows, [](const net::KeyRow&) { return true; });
+    if (list.whole) list.keys = allThat<NamedKeys>(rows, [](const net::KeyRow&) { return true; });
     else if (since.number < meta.changes) KeyChanges::scan(rows, KeyChanges::All{}, add, ChangeNumber{since.number + 1});
     return list;
 }
@@ -80,13 +70,13 @@ void raise(store::Transaction& rows, const net::KeySettings& settings) {
 }
 
 u32 dropEnded(store::Transaction& rows) {
-    erase(rows, allThat(rows, [](const net::KeyRow& key) { return key.ended(); }));
+    erase(rows, allThat<NamedKeys>(rows, [](const net::KeyRow& key) { return key.ended(); }));
     return metaOfKeys(rows).count;
 }
 
 void suspendAll(store::Transaction& rows) {
     const auto doubtful = [](const net::KeyRow& key) { return key.state == net::KeyState::kActive && !key.of_setup; };
-    for (net::KeyRow& key : allThat(rows, doubtful)) {
+    for (net::KeyRow& key : allThat<NamedKeys>(rows, doubtful)) {
         key.state = net::KeyState::kSuspended;
         put(rows, key);
     }
@@ -94,7 +84,7 @@ void suspendAll(store::Transaction& rows) {
 
 void adopt(store::Transaction& rows, const net::KeyList& list) {
     if (list.keys.empty() && list.settings == net::KeySettings{}) return;
-    erase(rows, allThat(rows, [](const net::KeyRow&) { return true; }));
+    erase(rows, allThat<NamedKeys>(rows, [](const net::KeyRow&) { return true; }));
     for (net::KeyRow key : list.keys) put(rows, key);
     raise(rows, list.settings);
     suspendAll(rows);
@@ -131,11 +121,10 @@ void Watch::lead(const store::Reader& rows, raft::Time now, raft::Leader& leader
     ExpireKeys due;
     u32 suspended = 0;
     firstEnd_ = {~u64{0}};
-    NamedKeys::scan(rows, NamedKeys::All{}, [&](const KeyName& name, const net::KeyRow& key) {
+    forEach<NamedKeys>(rows, [&](const net::KeyRow& key) {
         suspended += key.state == net::KeyState::kSuspended;
         firstEnd_ = std::min(firstEnd_, endOf(key));
-        if (endOf(key) <= now.wall && due.names.size() < kExpiredTogether) due.names.push_back(name.name);
-        return true;
+        if (endOf(key) <= now.wall && due.names.size() < kExpiredTogether) due.names.push_back(key.name());
     });
     if (may_end && !due.names.empty()) leader.propose(net::encodeRequest(due));
     const std::string trouble = fmt::format(

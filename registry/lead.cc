@@ -21,21 +21,12 @@ constexpr const char* kLost =
     "and run `skua admin rebuild-registry`.";
 
 std::vector<ServerRow> serversOf(const store::Reader& r, ServerRole role) {
-    std::vector<ServerRow> found;
-    Servers::scan(r, Servers::All{}, [&](const ServerKey&, const ServerRow& row) {
-        if (row.role == role) found.push_back(row);
-        return true;
-    });
-    return found;
+    return allThat<Servers>(r, [&](const ServerRow& row) { return row.role == role; });
 }
 
 std::string machineConfig(const store::Reader& r, const Meta& meta, GroupId group) {
-    if (kindOf(group) == GroupKind::kCoordinator) {
-        cdc::CoordinatorConfig config;
-        config.cluster = meta.config.cluster;
-        config.shards = meta.config.shards;
-        return wire::encode(config);
-    }
+    if (kindOf(group) == GroupKind::kCoordinator)
+        return wire::encode(cdc::CoordinatorConfig{meta.config.cluster, meta.config.shards});
     shard::ShardConfig config;
     config.cluster = meta.config.cluster;
     config.shard = ShardId{numberOf(group)};
@@ -143,42 +134,35 @@ void Registry::assignGroups(const store::Reader& r, const Meta& meta, raft::Time
 // member any more: a majority will do, and mendGroups() takes it in as it is now. True: all groups are there and formatted.
 bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time now, raft::Leader& leader) {
     u32 formatted = 0, finished = 0;
-    Groups::scan(r, Groups::All{}, [&](const GroupKey& key, const GroupRow& row) {
-        formatted += row.formatted && key.id != kRegistryGroup;
-        if (row.formatted) return true;
+    forEach<Groups>(r, [&](const GroupRow& row) {
+        formatted += row.formatted && row.id != kRegistryGroup;
+        if (row.formatted) return;
         bool all = true;
         std::size_t done = 0;
         for (const raft::Member& member : row.members) {
-            Telling& t = telling_[{key.id, member.server}];
+            Telling& t = telling_[{row.id, member.server}];
             done += t.done;
             if (t.done) continue;
             auto server = Servers::get(r, {member.server});
             if (server && member.store != 0 && server->store != member.store) continue;
             const auto beat = heard_.find(member.server);
             const Age last = std::max(startedAt_, beat == heard_.end() ? Age{} : beat->second.at);
-            const bool added = kindOf(key.id) == GroupKind::kShard && numberOf(key.id) >= meta.config.shards;
+            const bool added = kindOf(row.id) == GroupKind::kShard && numberOf(row.id) >= meta.config.shards;
             if (added && now.age.value > last.value + kGoneNs) continue; // it gets the log from the others if it returns
             all = false;
             if (!server || t.token != 0 || now.age < t.not_before) continue;
-            raft::Format format;
-            format.cluster = meta.config.cluster;
-            format.group = key.id;
-            format.members = row.members;
-            format.made = row.made;
-            format.config.value = machineConfig(r, meta, key.id);
+            const raft::Format format{meta.config.cluster, row.id, row.members, {machineConfig(r, meta, row.id)}, row.made};
             t.token = ++lastToken_;
             leader.tellHost(server->address.text, net::encodeRequest(format), t.token);
         }
         if (all && done > row.members.size() / 2 && finished++ < kAssignedTogether) {
-            if (auto at = assigned_.find(key.id); at == assigned_.end() || at->second != meta.version) {
-                assigned_[key.id] = meta.version;
-                SetGroup set;
-                set.group = row;
+            if (auto at = assigned_.find(row.id); at == assigned_.end() || at->second != meta.version) {
+                assigned_[row.id] = meta.version;
+                SetGroup set{row};
                 set.group.formatted = true;
                 leader.propose(net::encodeRequest(set));
             }
         }
-        return true;
     });
     return formatted == wantedShards(r, meta) + 1u;
 }

@@ -51,20 +51,18 @@ Behind Levels::behind(const ServerRow& row, const Aim& aim, Age now) const {
 
 std::vector<ServerRow> Levels::servers(const store::Reader& r, Age now) const {
     std::set<ServerId> have_disks, retired;
-    Disks::scan(r, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
+    forEach<Disks>(r, [&](const StoredDisk& row) {
         const bool lost = row.disk.state == DiskState::kRemoved || (row.disk.state == DiskState::kDead && !row.by_silence);
         if (row.disk.state == DiskState::kRemoved) retired.insert(row.disk.server);
         if (!lost) have_disks.insert(row.disk.server);
-        return true;
     });
     std::vector<ServerRow> all;
-    Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow& row) {
+    forEach<Servers>(r, [&](const ServerRow& row) {
         // A new leader does not wait to hear a server whose disks an administrator has removed.
-        const bool unheard = retired.contains(key.id) && !servers_.contains(key.id);
-        const bool gone = row.role == ServerRole::kBlocks && !have_disks.contains(key.id) &&
-                          (unheard || now.value > std::max(heardAt(key.id), begunAt_).value + kSilentNs);
+        const bool unheard = retired.contains(row.id) && !servers_.contains(row.id);
+        const bool gone = row.role == ServerRole::kBlocks && !have_disks.contains(row.id) &&
+                          (unheard || now.value > std::max(heardAt(row.id), begunAt_).value + kSilentNs);
         if (row.role != ServerRole::kMount && !gone) all.push_back(row);
-        return true;
     });
     return all;
 }

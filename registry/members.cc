@@ -33,7 +33,7 @@ raft::Member wantedFor(const store::Reader& r, const raft::Member& voter, const 
 // Who may join a group that has too few members: of its role, not in it with any store, and not with a copy of another past.
 bool mayJoin(const store::Reader& r, const GroupRow& group, const ServerRow& s) {
     if (s.role != roleOf(group.id) || s.store == 0 || s.replaced_by.value != 0 || Barred::has(r, {s.store})) return false;
-    return std::none_of(group.members.begin(), group.members.end(), [&](const raft::Member& m) { return m.server == s.id; });
+    return !hasServer(group.members, s.id);
 }
 
 // The next step to the members that shall be; none: these are they.
@@ -49,11 +49,7 @@ std::optional<raft::Members> nextStep(const store::Reader& r, const GroupRow& ro
         if (w != voter) wanted.push_back(w);
     }
     if (now.voters.size() < replicas && wanted.empty()) {
-        std::optional<raft::Member> joins;
-        Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow& server) {
-            if (mayJoin(r, row, server) && up.contains(key.id)) joins = raft::Member{key.id, server.store};
-            return !joins;
-        });
+        const auto joins = firstThat<Servers>(r, [&](const ServerRow& s) { return mayJoin(r, row, s) && up.contains(s.id); });
         for (const raft::Member& learner : now.learners) {
             auto server = Servers::get(r, {learner.server});
             if (!server || server->store != learner.store || !mayJoin(r, row, *server)) continue;
@@ -63,7 +59,7 @@ std::optional<raft::Members> nextStep(const store::Reader& r, const GroupRow& ro
             return next;
         }
         if (joins && now.learners.empty()) {
-            next.learners.push_back(*joins);
+            next.learners.push_back({joins->id, joins->store});
             return next;
         }
     }
@@ -98,9 +94,7 @@ std::optional<ServerRow> Registry::leaderOf(const store::Reader& r, GroupId grou
 void Registry::noteMembers(const store::Reader& r, const GroupRow& told, raft::Leader& leader) {
     auto known = Groups::get(r, {told.id});
     if (!known || known->configuration >= told.configuration) return;
-    SetGroup set;
-    set.group = told;
-    leader.propose(net::encodeRequest(set));
+    leader.propose(net::encodeRequest(SetGroup{told}));
 }
 
 bool Registry::mayHave(const store::Reader& r, ServerId server, ServerRole role) const {
@@ -115,31 +109,29 @@ Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {
     all.replicas = std::max<u32>(1, meta.config.replicas);
     all.dead_after_ns = dead_.after_ns ? dead_.after_ns : deadAfter(meta.config.local);
     std::map<std::string, std::string> racks; // by machine; `skua setup --domain` names them only for block servers
-    Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow& row) {
+    forEach<Servers>(r, [&](const ServerRow& row) {
         if (row.role == ServerRole::kBlocks) racks[machineOf(row)] = row.domain;
-        if (row.role == ServerRole::kBlocks || row.role == ServerRole::kMount) return true;
-        Host& host = all.hosts[key.id] = {row, now.value - startedAt_.value};
-        host.leaving = leaving_.contains(key.id);
-        const auto at = heard_.find(key.id);
+        if (row.role == ServerRole::kBlocks || row.role == ServerRole::kMount) return;
+        Host& host = all.hosts[row.id] = {row, now.value - startedAt_.value};
+        host.leaving = leaving_.contains(row.id);
+        const auto at = heard_.find(row.id);
         if (const auto came = registered_.find(row.name); came != registered_.end())
             host.silent_ns = std::min(host.silent_ns, now.value - came->second.value);
-        if (at == heard_.end() || at->second.at < startedAt_) return true;
+        if (at == heard_.end() || at->second.at < startedAt_) return;
         const Heard& heard = at->second;
         host.silent_ns = std::min(host.silent_ns, now.value - heard.at.value);
         host.takes = row.store != 0 && row.replaced_by.value == 0 && !host.leaving && !heard.low &&
-                     !Barred::has(r, {row.store}) && mayHave(r, key.id, row.role);
-        if (now.value > heard.at.value + kUpWithin) return true;
+                     !Barred::has(r, {row.store}) && mayHave(r, row.id, row.role);
+        if (now.value > heard.at.value + kUpWithin) return;
         host.steady_ns = 1 + heard.at.value - heard.since.value;
-        for (const GroupId group : heard.leads) all.leaders[group] = key.id;
-        return true;
+        for (const GroupId group : heard.leads) all.leaders[group] = row.id;
     });
     for (auto& [_, host] : all.hosts)
         if (const auto rack = racks.find(machineOf(host.row)); rack != racks.end() && host.row.domain == host.row.name)
             host.row.domain = rack->second;
-    Groups::scan(r, Groups::All{}, [&](const GroupKey& key, const GroupRow& row) {
-        all.groups[key.id] = row;
+    forEach<Groups>(r, [&](const GroupRow& row) {
+        all.groups[row.id] = row;
         for (const raft::Member& m : row.members) all.copies[m.server]++;
-        return true;
     });
     return all;
 }
@@ -217,34 +209,32 @@ void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& 
         if (now.age.value > last.value + kGoneNs) gone.insert(key.id);
         return true;
     });
-    Groups::scan(r, Groups::All{}, [&](const GroupKey& key, const GroupRow& row) {
+    forEach<Groups>(r, [&](const GroupRow& row) {
         for (const auto* list : {&row.members, &row.learners})
             for (const raft::Member& m : *list) needed.insert(m.server);
         due = due || !row.formatted;
-        if (!row.formatted) return true;
-        const Move* move = move_ && move_->group == key.id ? &*move_ : nullptr;
-        if (move && !moveIsSafe_) return true;
+        if (!row.formatted) return;
+        const Move* move = move_ && move_->group == row.id ? &*move_ : nullptr;
+        if (move && !moveIsSafe_) return;
         auto next = nextStep(r, row, replicas, up, gone, move);
         due = due || row.members.size() < replicas; // until somebody comes
-        if (!next) return true;
+        if (!next) return;
         SIM_CHECK(raft::wellFormed(*next) && std::abs(std::ssize(next->voters) - std::ssize(row.members)) <= 1);
         due = true;
-        const auto may = [&](const raft::Member& m) { return mayHave(r, m.server, roleOf(key.id)); };
-        if (!std::ranges::all_of(next->learners, may)) return true; // its folder gets the cluster's level first
-        Telling& t = mending_[key.id];
-        if (t.token != 0 || now.age < t.not_before) return true;
-        auto leads = leaderOf(r, key.id, now.age);
-        if (!leads) return true;
+        const auto may = [&](const raft::Member& m) { return mayHave(r, m.server, roleOf(row.id)); };
+        if (!std::ranges::all_of(next->learners, may)) return; // its folder gets the cluster's level first
+        Telling& t = mending_[row.id];
+        if (t.token != 0 || now.age < t.not_before) return;
+        auto leads = leaderOf(r, row.id, now.age);
+        if (!leads) return;
         t.token = ++lastToken_;
-        const raft::ChangeGroup change{key.id, {row.members, row.learners}, *next};
+        const raft::ChangeGroup change{row.id, {row.members, row.learners}, *next};
         leader.tellHost(leads->address.text, net::encodeRequest(change), t.token);
-        return true;
     });
-    Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow& row) {
-        if (row.replaced_by.value == 0 || needed.contains(key.id)) return true;
+    forEach<Servers>(r, [&](const ServerRow& row) {
+        if (row.replaced_by.value == 0 || needed.contains(row.id)) return;
         due = true;
-        leader.propose(net::encodeRequest(DropServer{key.id}));
-        return true;
+        leader.propose(net::encodeRequest(DropServer{row.id}));
     });
     if (!due) mendedFor_ = version;
 }

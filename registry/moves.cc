@@ -13,7 +13,7 @@ constexpr std::size_t kFullGroup = 7; // voters; a move needs one more for a mom
 
 u64 longTime(const Moves& all) { return 3 * all.dead_after_ns; }
 bool isLost(const Moves& all, ServerId id) { return all.host(id).silent_ns > longTime(all); }
-bool votesIn(const GroupRow& group, ServerId id) { return std::ranges::count(group.members, id, &raft::Member::server) > 0; }
+bool votesIn(const GroupRow& group, ServerId id) { return hasServer(group.members, id); }
 bool hasStore(const Host& host, const raft::Member& m) { return m.store == 0 || m.store == host.row.store; }
 u32 copiesOn(const Moves& all, ServerId id) { return all.copies.contains(id) ? all.copies.at(id) : 0; }
 

@@ -39,11 +39,7 @@ void rebuild(store::Transaction& rows, const RebuiltConfig& config) {
             for (const raft::Member& m : *list)
                 if (m.store != 0 && m.store != config.member.store) Barred::put(rows, {m.store}, {m.server, {}, true, true});
     }
-    GroupRow own;
-    own.id = kRegistryGroup;
-    own.members = {{config.member.id, config.member.store}};
-    own.formatted = true;
-    Groups::put(rows, {kRegistryGroup}, own);
+    putOwnGroup(rows, {{config.member.id, config.member.store}});
 
     // The map may be older than the last registrations.
     meta.last_server.value += kMostLost;

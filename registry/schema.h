@@ -1,6 +1,9 @@
 // What the registry keeps. Heartbeats are not here: they live in the leader's memory (state.h).
 #pragma once
 
+#include <algorithm>
+#include <optional>
+#include <vector>
 #include "core/cluster/registry_messages.h"
 #include "core/store/table.h"
 
@@ -46,6 +49,9 @@ struct GroupKey {
     FIELDS(id)
 };
 using Groups = store::Table<'g', GroupKey, GroupRow>;
+inline bool hasServer(const std::vector<raft::Member>& members, ServerId server) {
+    return std::ranges::count(members, server, &raft::Member::server) > 0;
+}
 
 // A failure domain of which disks were declared dead without a human, and when.
 struct DeadDomain {
@@ -106,5 +112,33 @@ using KeyMetas = store::Table<'y', MetaKey, KeyMeta>;
 inline constexpr u32 kMostLost = 1000;
 using Metas = store::Table<'m', MetaKey, Meta>;
 static_assert(Metas::kTable == kMetaTable);
+
+// Visits all rows of a table, in the order of their keys. The table must not change meanwhile.
+template <class Table, class Visit>
+void forEach(const store::Reader& rows, const Visit& visit) {
+    Table::scan(rows, typename Table::All{}, [&](const auto&, const auto& row) {
+        visit(row);
+        return true;
+    });
+}
+
+template <class Table, class Wanted>
+std::vector<typename Table::Row> allThat(const store::Reader& rows, const Wanted& wanted) {
+    std::vector<typename Table::Row> found;
+    forEach<Table>(rows, [&](const auto& row) {
+        if (wanted(row)) found.push_back(row);
+    });
+    return found;
+}
+
+template <class Table, class Wanted>
+std::optional<typename Table::Row> firstThat(const store::Reader& rows, const Wanted& wanted) {
+    std::optional<typename Table::Row> found;
+    Table::scan(rows, typename Table::All{}, [&](const auto&, const auto& row) {
+        if (wanted(row)) found = row;
+        return !found;
+    });
+    return found;
+}
 
 } // namespace skua::registry

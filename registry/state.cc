@@ -16,13 +16,15 @@ constexpr u32 firstLevelOf() {
     if constexpr (requires { Op::kSince; }) return Op::kSince;
     else return kOldestLevel;
 }
-bool leadersOwn(const Request& r) {
-    return std::holds_alternative<Decide>(r) || std::holds_alternative<DropServer>(r) || std::holds_alternative<SetLevel>(r) ||
-           std::holds_alternative<OpenShards>(r) || std::holds_alternative<ExpireKeys>(r);
-}
+bool leadersOwn(std::string_view body) { return net::isOneOf<Decide, DropServer, SetLevel, OpenShards, ExpireKeys>(body); }
 } // namespace
 
 Meta metaOf(const store::Reader& r) { return Metas::get(r, {}).value_or(Meta{}); }
+
+void putOwnGroup(store::Transaction& rows, std::vector<raft::Member> members) {
+    Groups::put(rows, {kRegistryGroup},
+                {.id = kRegistryGroup, .members = std::move(members), .learners = {}, .formatted = true, .made = {}});
+}
 
 Incarnation nextIncarnation(const store::Reader& rows, Incarnation last) {
     return std::max(Incarnation{last.value + 1}, Raised::get(rows, {}).value_or(RaisedRow{}).least);
@@ -38,11 +40,9 @@ u32 deadDomainsPerHour(const store::Reader& rows, const Meta& meta) {
         const auto& scheme = meta.config.policy.scheme;
         return scheme.empty() ? 1 : std::max<u32>(1, scheme.back().parity);
     }
-    std::vector<std::string> domains;
-    Servers::scan(rows, Servers::All{}, [&](const ServerKey&, const ServerRow& row) {
-        if (row.role == ServerRole::kBlocks && std::find(domains.begin(), domains.end(), row.domain) == domains.end())
-            domains.push_back(row.domain);
-        return true;
+    std::set<std::string> domains;
+    forEach<Servers>(rows, [&](const ServerRow& row) {
+        if (row.role == ServerRole::kBlocks) domains.insert(row.domain);
     });
     return std::max<u32>(1, static_cast<u32>(domains.size() / 8));
 }
@@ -55,36 +55,19 @@ ClusterMap mapOf(const store::Reader& rows, const Meta& meta) {
     map.local = meta.config.local;
     map.policy = meta.config.policy;
     map.replicas = meta.config.replicas;
-    Servers::scan(rows, Servers::All{}, [&](const ServerKey&, const ServerRow& row) {
-        map.servers.push_back(row);
-        return true;
-    });
-    Disks::scan(rows, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
+    forEach<Servers>(rows, [&](const ServerRow& row) { map.servers.push_back(row); });
+    forEach<Disks>(rows, [&](const StoredDisk& row) {
         if (row.disk.state != DiskState::kRemoved) map.disks.push_back(row.disk);
-        return true;
     });
-    Groups::scan(rows, Groups::All{}, [&](const GroupKey&, const GroupRow& row) {
+    forEach<Groups>(rows, [&](const GroupRow& row) {
         if (kindOf(row.id) != GroupKind::kShard || numberOf(row.id) < map.shards) map.groups.push_back(row);
-        return true;
     });
     return map;
 }
 
 raft::StateMachine::Class Registry::classify(std::string_view body) const {
-    if (body.empty()) return Class::kQuery;
-    switch (static_cast<u8>(body[0])) {
-        case GetMap::kTag:
-        case GetChanges::kTag:
-        case GetShards::kTag:
-        case GetKeys::kTag:
-        case GetOwnKey::kTag:
-        case Check::kTag:
-        case GetLevels::kTag: return Class::kQuery;
-        case Heartbeat::kTag:
-        case Announce::kTag:
-        case Upgrade::kTag: return Class::kVolatile;
-        default: break;
-    }
+    if (net::isOneOf<GetMap, GetChanges, GetShards, GetKeys, GetOwnKey, Check, GetLevels>(body)) return Class::kQuery;
+    if (net::isOneOf<Heartbeat, Announce, Upgrade>(body)) return Class::kVolatile;
     Request request;
     return wire::decode(body, request) ? Class::kCommand : Class::kQuery;
 }
@@ -104,7 +87,7 @@ bool Registry::anyMemberAnswers(std::string_view body) const {
 Result<> Registry::admit(const store::Reader& r, raft::Time now, const raft::Command& c) {
     Request request;
     if (!wire::decode(c.body, request)) return Error(Code::Invalid, "the request does not decode");
-    if (leadersOwn(request) && !c.own) return Error(Code::NotPermitted, "only a registry's leader decides");
+    if (leadersOwn(c.body) && !c.own) return Error(Code::NotPermitted, "only a registry's leader decides");
     if (!c.server && !clientsMayAsk(c.body)) return net::needsClusterKey();
     TRY_OK(raft::levelAllows(now, std::visit([]<class Op>(const Op&) { return firstLevelOf<Op>(); }, request)));
     if (std::holds_alternative<AddShards>(request)) return admitShards(r, now.age);
@@ -119,7 +102,7 @@ void Registry::apply(store::Transaction& t, raft::Time now, const raft::Command&
         out.answer = raft::Answer{Code::Invalid, {}};
         return;
     }
-    if (leadersOwn(request) && !c.own) {
+    if (leadersOwn(c.body) && !c.own) {
         out.answer = raft::Answer{Code::NotPermitted, {}};
         return;
     }
@@ -247,9 +230,7 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
     for (const GroupRow& told : beat.groups) noteMembers(r, told, leader);
     for (const raft::GroupSummary& summary : beat.summaries) summaries_.hear(summary, now.age);
     const Meta meta = metaOf(r);
-    Heartbeat::Reply reply;
-    reply.version = meta.version;
-    reply.keys = keys::versionOf(r, meta.version.epoch);
+    Heartbeat::Reply reply{.version = meta.version, .keys = keys::versionOf(r, meta.version.epoch)};
     if (server->role == ServerRole::kBlocks && now.has(Feature::kSummaries))
         reply.work = summaries_.work(meta.config.shards, now.age);
     return {{}, wire::encode(reply)};
@@ -260,7 +241,7 @@ bool Registry::fits(const store::Reader&, Wall, std::string_view) { return true;
 
 std::vector<DiskHint> Registry::diskHints(const store::Reader& r, Age now) const {
     std::vector<DiskHint> hints;
-    Disks::scan(r, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
+    forEach<Disks>(r, [&](const StoredDisk& row) {
         DiskHint hint;
         if (auto h = heard_.find(row.disk.server); h != heard_.end())
             if (auto d = h->second.disks.find(row.disk.id); d != h->second.disks.end()) {
@@ -272,7 +253,6 @@ std::vector<DiskHint> Registry::diskHints(const store::Reader& r, Age now) const
             hint.up = row.disk.state != DiskState::kDead;
         hint.id = row.disk.id;
         hints.push_back(hint);
-        return true;
     });
     return hints;
 }
@@ -331,15 +311,13 @@ void Registry::format(store::Transaction& t, raft::Time, std::string_view config
     Meta meta;
     if (!wire::decode(config, meta.config)) return;
     meta.version = {1, 1};
-    GroupRow own;
-    own.id = kRegistryGroup;
-    own.formatted = true;
+    std::vector<raft::Member> members;
     for (const ServerRow& server : meta.config.registries) {
         Servers::put(t, {server.id}, server);
-        own.members.push_back({server.id, server.store});
+        members.push_back({server.id, server.store});
         meta.last_server = std::max(meta.last_server, server.id);
     }
-    if (!own.members.empty()) Groups::put(t, {kRegistryGroup}, own);
+    if (!members.empty()) putOwnGroup(t, std::move(members));
     meta.config.registries.clear(); // they are rows now
     keys::adopt(t, std::exchange(meta.config.keys, {}));
     Metas::put(t, {}, meta);
@@ -357,14 +335,8 @@ void Registry::recovered(store::Transaction& t) {
 // Lost registrations had incarnations that older processes and receipts still name.
 void Registry::raiseNumbers(store::Transaction& t) {
     Incarnation highest = Raised::get(t, {}).value_or(RaisedRow{}).least;
-    Servers::scan(t, Servers::All{}, [&](const ServerKey&, const ServerRow& row) {
-        highest = std::max(highest, row.incarnation);
-        return true;
-    });
-    Disks::scan(t, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
-        highest = std::max(highest, row.disk.incarnation);
-        return true;
-    });
+    forEach<Servers>(t, [&](const ServerRow& row) { highest = std::max(highest, row.incarnation); });
+    forEach<Disks>(t, [&](const StoredDisk& row) { highest = std::max(highest, row.disk.incarnation); });
     Raised::put(t, {}, {Incarnation{highest.value + kMostLost}});
 }
 

@@ -25,9 +25,7 @@ struct Asked {
 
 template <class R>
 Task<Result<typename R::Reply>> askOne(net::Pool& pool, net::Address to, net::Kind kind, R request) {
-    net::Message message;
-    message.kind = kind;
-    message.body = net::encodeRequest(request);
+    net::Message message{kind, net::encodeRequest(request), {}};
     CO_TRY(const net::Message answer, co_await pool.call(to, std::move(message), kServerLimit));
     typename R::Reply reply{};
     if (!wire::decode(answer.body, reply)) co_return Error(Code::Corrupt, "a reply that does not decode");
@@ -145,10 +143,7 @@ std::string Watch::json() {
         const std::lock_guard lock(mutex_);
         return last_.empty() ? overviewWithoutLeader({}, 0) : last_;
     }
-    {
-        const std::lock_guard lock(mutex_);
-        if (!last_.empty() && std::chrono::steady_clock::now() - lastAt_ < kFresh) return last_;
-    }
+    if (!last_.empty() && std::chrono::steady_clock::now() - lastAt_ < kFresh) return last_; // No other thread changes these.
     const Result<Seen> seen = ask();
     const std::lock_guard lock(mutex_);
     lastAt_ = std::chrono::steady_clock::now();

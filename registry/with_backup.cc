@@ -25,15 +25,6 @@ Result<> eachOf(const std::vector<backup::Row>& rows, V&& visit) {
     return Ok{};
 }
 
-bool hasDisks(const store::Reader& rows) {
-    bool found = false;
-    Disks::scan(rows, Disks::All{}, [&](const DiskKey&, const StoredDisk&) {
-        found = true;
-        return false;
-    });
-    return found;
-}
-
 // Servers of metadata are those that this registry has; those of blocks are known by their names again. Every number goes on
 // above what may have been given since.
 Result<> restoreDisks(Context& c, const backup::RestoreDisks& op) {
@@ -43,7 +34,7 @@ Result<> restoreDisks(Context& c, const backup::RestoreDisks& op) {
     // Nobody installs an older map over a newer one, and a mount may have the last one of before. By the time, so that no two
     // restores have the same.
     const MapVersion version{old.version.epoch + 1 + op.seconds, 1};
-    if (hasDisks(c.rows)) {
+    if (firstThat<Disks>(c.rows, [](const StoredDisk&) { return true; })) {
         if (c.meta.version.epoch > old.version.epoch && c.meta.last_disk > old.last_disk) return Ok{}; // done before
         return Error(Code::Exists, "there are disks of this cluster already: a backup is restored before new ones are added");
     }
@@ -63,10 +54,7 @@ Result<> restoreDisks(Context& c, const backup::RestoreDisks& op) {
     Raised::put(c.rows, {}, {least});
     c.meta.last_server = std::max(c.meta.last_server, ServerId{old.last_server.value + kMostLost});
     std::map<std::string, ServerId> named;
-    Servers::scan(c.rows, Servers::All{}, [&](const ServerKey& key, const ServerRow& row) {
-        named[row.name] = key.id;
-        return true;
-    });
+    forEach<Servers>(c.rows, [&](const ServerRow& row) { named[row.name] = row.id; });
     for (StoredDisk& row : disks) {
         ServerRow server = servers[row.disk.server];
         auto [at, fresh] = named.try_emplace(server.name);

@@ -31,6 +31,8 @@ bool mayDie(Meta& meta, const std::string& domain, u32 most, Age now);
 // counts for an hour.
 void countReturned(Context& c);
 Meta metaOf(const store::Reader& rows);
+// Writes the first row of the registry's own group.
+void putOwnGroup(store::Transaction& rows, std::vector<raft::Member> members);
 Incarnation nextIncarnation(const store::Reader& rows, Incarnation last);
 std::string domainOf(const store::Reader& rows, const DiskRow& disk);
 ClusterMap mapOf(const store::Reader& rows, const Meta& meta);

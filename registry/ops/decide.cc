@@ -17,9 +17,8 @@ bool mayDie(Meta& meta, const std::string& domain, u32 most, Age now) {
 void countReturned(Context& c) {
     if (!c.now.has(Feature::kReturnedDomains)) return;
     std::set<std::string> dead;
-    Disks::scan(c.rows, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
+    forEach<Disks>(c.rows, [&](const StoredDisk& row) {
         if (row.by_silence) dead.insert(domainOf(c.rows, row.disk));
-        return true;
     });
     std::erase_if(c.meta.dead_lately, [&](const DeadDomain& d) { return !dead.contains(d.domain); });
 }

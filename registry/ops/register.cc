@@ -10,16 +10,9 @@ Result<Register::Reply> apply(Context& c, const Register& op) {
     if (op.role > ServerRole::kMount) return Error(Code::Invalid, "no such role");
     if (op.domain.size() > 64 || op.address.text.size() > 128) return Error(Code::Invalid, "domain or address is too long");
     const auto barred = Barred::get(c.rows, {op.store});
-    if (barred && barred->replaced) {
-        Register::Reply reply;
-        reply.anew = true;
-        return reply;
-    }
-    ServerRow row;
-    Servers::scan(c.rows, Servers::All{}, [&](const ServerKey&, const ServerRow& known) {
-        if (known.name == op.name) row = known;
-        return row.id.value == 0;
-    });
+    if (barred && barred->replaced) return Register::Reply{{}, {}, {}, /*anew=*/true};
+    ServerRow row =
+        firstThat<Servers>(c.rows, [&](const ServerRow& known) { return known.name == op.name; }).value_or(ServerRow{});
     if (row.id.value == 0) {
         row.id = ServerId{++c.meta.last_server.value};
         row.name = op.name;
@@ -35,19 +28,10 @@ Result<Register::Reply> apply(Context& c, const Register& op) {
     row.incarnation = nextIncarnation(c.rows, row.incarnation);
     row.store = op.store;
     Servers::put(c.rows, {row.id}, row);
-    if (op.role == ServerRole::kRegistry && !Groups::has(c.rows, {kRegistryGroup})) { // made without a list of its members
-        GroupRow own;
-        own.id = kRegistryGroup;
-        own.formatted = true;
-        own.members = {{row.id, row.store}};
-        Groups::put(c.rows, {kRegistryGroup}, own);
-    }
+    if (op.role == ServerRole::kRegistry && !Groups::has(c.rows, {kRegistryGroup})) // made without a list of its members
+        putOwnGroup(c.rows, {{row.id, row.store}});
     c.changed();
-    Register::Reply reply;
-    reply.id = row.id;
-    reply.incarnation = row.incarnation;
-    reply.version = c.meta.version;
-    return reply;
+    return Register::Reply{row.id, row.incarnation, c.meta.version};
 }
 
 } // namespace skua::registry

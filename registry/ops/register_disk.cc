@@ -30,10 +30,7 @@ Result<RegisterDisk::Reply> apply(Context& c, const RegisterDisk& op) {
         if (row.disk.state == DiskState::kRemoved)
             return Error(Code::NotPermitted, "disk " + std::to_string(op.id.value) + " was removed; format it anew");
     } else {
-        Disks::scan(c.rows, Disks::All{}, [&](const DiskKey&, const StoredDisk& known) {
-            if (known.uuid == op.uuid) row = known;
-            return row.disk.id.value == 0;
-        });
+        row = firstThat<Disks>(c.rows, [&](const StoredDisk& known) { return known.uuid == op.uuid; }).value_or(StoredDisk{});
     }
     const StoredDisk before = row;
     if (row.disk.id.value == 0) {
@@ -57,11 +54,7 @@ Result<RegisterDisk::Reply> apply(Context& c, const RegisterDisk& op) {
         if (back) countReturned(c);
         c.changed();
     }
-    RegisterDisk::Reply reply;
-    reply.id = row.disk.id;
-    reply.incarnation = row.disk.incarnation;
-    reply.state = row.disk.state;
-    return reply;
+    return RegisterDisk::Reply{row.disk.id, row.disk.incarnation, row.disk.state};
 }
 
 } // namespace skua::registry

@@ -16,10 +16,8 @@ Result<SetDefaultPolicy::Reply> apply(Context& c, const SetDefaultPolicy& op) {
         if (step.data == 0 || step.data > kMaxData || step.parity > kMaxParity)
             return Error(Code::Invalid, "a scheme has 1 to 32 data and up to 8 parity blocks");
     // Each member of a group is told its format by itself, and all must be told the same.
-    bool formatted = true;
-    Groups::scan(c.rows, Groups::All{},
-                 [&](const GroupKey& key, const GroupRow& row) { return formatted = row.formatted || key.id == kRegistryGroup; });
-    if (!formatted) return Error(Code::Locked, "groups are being made");
+    if (firstThat<Groups>(c.rows, [](const GroupRow& row) { return !row.formatted && row.id != kRegistryGroup; }))
+        return Error(Code::Locked, "groups are being made");
     c.meta.config.policy = op.policy;
     c.changed();
     return Done{};
