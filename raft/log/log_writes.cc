@@ -18,13 +18,12 @@ RecordKind kindOf(GroupRecordKind kind) {
 void LogWrites::add(GroupId group, const std::vector<GroupRecord>& records, u64 group_write) {
     for (std::size_t i = 0; i < records.size(); i++) {
         const u64 whole = i + 1 == records.size() ? group_write : 0;
-        gathered_.push_back({0, whole, false, group, {kindOf(records[i].kind), group, 0, *records[i].payload}});
+        gathered_.push_back({0, whole, false, {kindOf(records[i].kind), group, 0, *records[i].payload}});
     }
 }
 
 void LogWrites::carry(RecordToWrite record) {
-    const GroupId group = record.group;
-    gathered_.push_back({0, 0, true, group, std::move(record)});
+    gathered_.push_back({0, 0, true, std::move(record)});
     carrying_++;
 }
 
@@ -51,7 +50,7 @@ std::map<GroupId, u64> LogWrites::durable(u64 write) {
     while (!logged_.empty() && logged_.front().write <= durableWrite_) {
         const Logged& l = logged_.front();
         if (l.again) carrying_--;
-        if (l.group_write != 0) done[l.group] = l.group_write;
+        if (l.group_write != 0) done[l.record.group] = l.group_write;
         logged_.pop_front();
     }
     return done;

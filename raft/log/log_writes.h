@@ -34,9 +34,8 @@ public:
 private:
     struct Logged {
         u64 write = 0, group_write = 0;
-        bool again = false; // carried
-        GroupId group;
-        RecordToWrite record; // empty once it was given out
+        bool again = false;   // carried
+        RecordToWrite record; // Its payload is empty once it was given out.
     };
     std::deque<Logged> gathered_, logged_; // not given out yet; given out and not durable, in order
     u64 lastWrite_ = 0, durableWrite_ = 0;

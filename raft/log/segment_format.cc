@@ -67,20 +67,12 @@ std::string layOutWrite(u64 log, u64 segment, u64 number, u64 synced, bool recov
     return out;
 }
 
-std::optional<WriteHead> headOf(u64 log, u64 segment, std::string_view bytes) {
-    Header h;
-    if (bytes.size() < sizeof h) return std::nullopt;
-    std::memcpy(&h, bytes.data(), sizeof h);
-    if (h.magic != kMagic || h.log != log || h.segment != segment) return std::nullopt;
-    return WriteHead{h.number, h.synced, kWriteHeader + h.length, h.recovered != 0};
-}
-
-std::optional<WritePlace> placeOf(std::string_view bytes) {
+std::optional<WriteHead> headOf(std::string_view bytes) {
     Header h;
     if (bytes.size() < sizeof h) return std::nullopt;
     std::memcpy(&h, bytes.data(), sizeof h);
     if (h.magic != kMagic) return std::nullopt;
-    return WritePlace{h.log, h.segment};
+    return WriteHead{h.log, h.segment, h.number, h.synced, kWriteHeader + h.length, h.recovered != 0};
 }
 
 bool isSound(std::string_view write) {

@@ -59,17 +59,13 @@ std::string layOutWrite(u64 log, u64 segment, u64 number, u64 synced, bool recov
 
 // What the header of a write says. Its sum is over the records too: only a sound one says the truth.
 struct WriteHead {
+    u64 log = 0, segment = 0; // where it was meant to stand
     u64 number = 0, synced = 0;
     std::size_t bytes = 0; // with the header, without the zeros behind
     bool recovered = false;
 };
-// Of a write of this log and segment that may begin here.
-std::optional<WriteHead> headOf(u64 log, u64 segment, std::string_view bytes);
-// Where the write that may begin here was meant to stand, whichever log that is.
-struct WritePlace {
-    u64 log = 0, segment = 0;
-};
-std::optional<WritePlace> placeOf(std::string_view bytes);
+// Of a write that may begin here, whichever log it belongs to.
+std::optional<WriteHead> headOf(std::string_view bytes);
 // `write`: as many bytes as its head says.
 bool isSound(std::string_view write);
 // Visits the records of a sound write. False: one is not what its sum says, and none behind it was visited.

@@ -115,7 +115,6 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
     } // an open file keeps its room when it is removed
     const Scan& scan = found.scan;
     log->trouble_ = scan.trouble;
-    log->suspects_ = scan.suspect;
     log->writer_.startAfter(found);
     log->noted_ = scan.last_write;
     const bool sound = !scan.corrupt || options.in_spite_of_damage;

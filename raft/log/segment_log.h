@@ -50,7 +50,7 @@ inline constexpr u64 kLogRoomRetryNs = 1 * kSecond, kLogBusyNs = 5 * kSecond;
 class SegmentLog {
 public:
     // Reads all there is; visits every good record in order. Fails where a file cannot be read or made.
-    // trouble() and suspects() say what was damaged.
+    // trouble() says what was damaged.
     static Result<std::unique_ptr<SegmentLog>> open(Ring& ring, Offload& offload, std::string dir, SegmentLogOptions options,
                                                     const std::function<void(const Record&)>& visit);
     // Nothing is under way any more; before it is destroyed. What waits for room fails.
@@ -59,7 +59,6 @@ public:
     SegmentLog(const SegmentLog&) = delete;
 
     const std::string& trouble() const { return trouble_; }
-    const std::set<GroupId>& suspects() const { return suspects_; }
 
     // `running` is filled in here. Returns when this and every earlier append is durable.
     Task<Result<>> append(std::vector<RecordToWrite> records);
@@ -82,7 +81,6 @@ public:
     Task<> drop(std::vector<u64> segments);
     // The same, and they stay for who wants to look: there.
     Result<> setAside(const std::vector<u64>& segments, const std::string& dir);
-    u64 bytes() const { return (writer_.closed().size() + 1) * writer_.segmentBytes(); }
 
 private:
     SegmentLog(Ring& ring, Offload& offload, std::string dir, SegmentLogOptions options)
@@ -108,7 +106,6 @@ private:
     std::string dir_;
     SegmentLogOptions options_;
     std::string trouble_;
-    std::set<GroupId> suspects_;
     SegmentWriter writer_;
     ExtentFile extentFile_;
     Semaphore storing_{1};         // An older extent must not overwrite a newer one.

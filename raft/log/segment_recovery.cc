@@ -8,13 +8,11 @@ namespace skua::raft {
 namespace {
 
 // Only a write whose checksum holds is believed.
-std::optional<WritePlace> placeOfFirstWrite(const SegmentBytes& s) {
-    const std::string_view page = s.read(0, kLogPage);
-    const std::optional<WritePlace> place = placeOf(page);
-    const std::optional<WriteHead> head = place ? headOf(place->log, place->segment, page) : std::nullopt;
+std::optional<WriteHead> firstWrite(const SegmentBytes& s) {
+    const std::optional<WriteHead> head = headOf(s.read(0, kLogPage));
     if (!head || head->bytes > s.size) return std::nullopt;
     const std::string_view write = s.read(0, head->bytes);
-    return write.size() == head->bytes && isSound(write) ? place : std::nullopt;
+    return write.size() == head->bytes && isSound(write) ? head : std::nullopt;
 }
 
 // Says why the segments are not the log that FORMAT and the extent describe. The result is empty if they are.
@@ -24,7 +22,7 @@ std::string mismatch(u64 log, const std::vector<SegmentBytes>& segments, const L
             if (s.number == extent.newest) return fmt::format("segment {} is empty, the last one that was written to", s.number);
             continue;
         }
-        const std::optional<WritePlace> place = placeOfFirstWrite(s);
+        const std::optional<WriteHead> place = firstWrite(s);
         if (place && place->log != log)
             return fmt::format(
                 "segment {} belongs to log {:016x}, but the file FORMAT names log {:016x}; if that is a mistake, correcting it "
@@ -57,10 +55,7 @@ SegmentRecovery recoverSegments(u64 log, std::vector<SegmentBytes> segments, con
     for (const u64 s : found.closed)
         if (!scan.unwritten.contains(s)) found.last = s;
     scan.trouble = mismatch(log, segments, extent, found);
-    if (!scan.trouble.empty() && !scan.corrupt) {
-        scan.corrupt = true;
-        for (const auto& [group, _] : scan.running) scan.suspect.insert(group);
-    }
+    scan.corrupt = !scan.trouble.empty();
     return found;
 }
 

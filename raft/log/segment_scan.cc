@@ -39,8 +39,8 @@ Looked lookThrough(u64 log, const SegmentBytes& s) {
             continue;
         }
         found.zeros = found.zeros && onlyZeros(page);
-        const auto head = headOf(log, s.number, page);
-        if (!head || head->bytes > s.size - at) continue;
+        const auto head = headOf(page);
+        if (!head || head->log != log || head->segment != s.number || head->bytes > s.size - at) continue;
         const std::string_view write = s.read(at, head->bytes);
         if (write.size() < head->bytes) {
             found.unreadable.insert(at);
@@ -85,7 +85,11 @@ public:
             if (const Whole* next = looked_[i + 1].writeAt(0)) scan_.last_write = next->number - 1;
         }
         if (!begun_ && scan_.synced > 0) bad(0, 0, 1);
-        judge();
+        if (!scan_.corrupt && !gaps_.empty()) {
+            const auto& [group, number] = *gaps_.rbegin();
+            scan_.corrupt = true;
+            scan_.trouble = "group " + std::to_string(group.value) + " has a gap before its record " + std::to_string(number);
+        }
         return std::move(scan_);
     }
 
@@ -142,7 +146,7 @@ private:
             }
             if (torn(i, at)) return;
             bad(i, at, expected);
-            // Go on at the next whole write, to learn which groups lost something.
+            // Go on at the next whole write, because the records behind the damage are visited, too.
             const auto& writes = looked_[i].writes;
             auto later = std::find_if(writes.begin(), writes.end(),
                                       [&](const Whole& l) { return l.at > at && l.number > scan_.last_write; });
@@ -161,26 +165,11 @@ private:
                    u64& last = scan_.running[record.group];
                    const bool begins = record.kind == RecordKind::kState;
                    // Also a first one that is not the first.
-                   if (begins ? record.running != last && (last != 0 || scan_.corrupt) : record.running != last + 1)
+                   if (begins ? record.running != last && last != 0 : record.running != last + 1)
                        gaps_[record.group] = record.running;
                    last = record.running;
-                   if (scan_.corrupt) after_.insert(record.group);
                    visit_(record);
                });
-    }
-
-    void judge() {
-        if (scan_.corrupt) {
-            for (const auto& [group, _] : scan_.running)
-                if (!after_.contains(group)) scan_.suspect.insert(group);
-            for (const auto& [group, _] : gaps_) scan_.suspect.insert(group);
-            return;
-        }
-        for (const auto& [group, number] : gaps_) {
-            scan_.corrupt = true;
-            scan_.trouble = "group " + std::to_string(group.value) + " has a gap before its record " + std::to_string(number);
-            scan_.suspect.insert(group);
-        }
     }
 
     const std::vector<SegmentBytes>& segments_;
@@ -189,7 +178,6 @@ private:
     Scan scan_;
     bool begun_ = false;
     std::map<GroupId, u64> gaps_; // group -> running number that did not follow
-    std::set<GroupId> after_;     // groups with a record behind the bad place
 };
 
 } // namespace

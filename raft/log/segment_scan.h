@@ -30,7 +30,6 @@ struct Scan {
     u64 synced = 0;     // S
     bool corrupt = false;
     std::string trouble;            // in words, where corrupt
-    std::set<GroupId> suspect;      // groups that may have lost something that was promised
     std::map<GroupId, u64> running; // last running number of each group
     std::map<u64, u64> ends;        // segment -> behind its last whole write
     std::set<u64> used;             // segments with a write that counts

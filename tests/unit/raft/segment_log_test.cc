@@ -123,7 +123,6 @@ TEST(SegmentFormat, ALogTruncatedAnywhereNeverForgetsSilently) {
             const auto entries = scan.entries;
             if (scan.corrupt) {
                 EXPECT_FALSE(scan.trouble.empty());
-                EXPECT_FALSE(scan.suspect.empty()) << "segment " << segment << " cut at " << cut;
                 continue;
             }
             ASSERT_TRUE(isPrefix(entries, whole.payloads));
@@ -148,7 +147,7 @@ TEST(SegmentFormat, AFlippedByteOfWhatWasDurableIsAlwaysTold) {
             const auto entries = scan.entries;
             if (scan.corrupt) {
                 told++;
-                EXPECT_FALSE(scan.suspect.empty()) << "segment " << segment << " byte " << at << ": " << scan.trouble;
+                EXPECT_FALSE(scan.trouble.empty()) << "segment " << segment << " byte " << at;
                 continue;
             }
             ASSERT_TRUE(isPrefix(entries, whole.payloads)) << "segment " << segment << " byte " << at;
@@ -183,7 +182,7 @@ TEST(SegmentFormat, WhatTheDiskRefusesToReadIsDamageWhereverAWriteMayStand) {
             }
             told++;
             EXPECT_TRUE(scan.corrupt) << "segment " << s.number << " byte " << bad;
-            EXPECT_FALSE(scan.suspect.empty()) << "segment " << s.number << " byte " << bad;
+            EXPECT_FALSE(scan.trouble.empty()) << "segment " << s.number << " byte " << bad;
         }
     EXPECT_GT(told, 8u);
 }
@@ -383,7 +382,6 @@ TEST_F(SegmentLogTest, ADamagedLogTakesNothingMoreAndSaysWhere) {
     file.close();
     auto log = open(got);
     EXPECT_NE(log->trouble().find("segment 1"), std::string::npos) << log->trouble();
-    EXPECT_TRUE(log->suspects().contains(kA));
     EXPECT_FALSE(append(*log, kA, "more"));
 }
 
@@ -397,7 +395,6 @@ TEST_F(SegmentLogTest, ASectorThatCannotBeReadIsDamageAlsoInTheLastWrite) {
     auto log = open(got);
     EXPECT_EQ(got.size(), 4u);
     EXPECT_NE(log->trouble().find("cannot be read"), std::string::npos) << log->trouble();
-    EXPECT_TRUE(log->suspects().contains(kA));
     EXPECT_FALSE(append(*log, kA, "more"));
 }
 
@@ -431,7 +428,6 @@ TEST_F(SegmentLogTest, AMissingLastSegmentIsDamageNotATear) {
         std::filesystem::remove(last);
         auto log = open(got);
         EXPECT_NE(log->trouble().find("is missing"), std::string::npos) << log->trouble();
-        EXPECT_EQ(log->suspects().contains(kA), entries == 90);
         EXPECT_FALSE(append(*log, kA, "more"));
         log.reset();
         std::filesystem::remove_all(dir);
