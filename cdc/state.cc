@@ -44,14 +44,19 @@ Result<Done> setShards(store::Transaction& t, Meta meta, const SetShards& op) {
     return Done{};
 }
 
-TxnId firstOf(const store::Reader& r, const EntryName& name) {
+// The transaction in the first key that such a scan finds; 0: there is none.
+template <class Table, class Prefix>
+TxnId firstTxn(const store::Reader& r, const Prefix& prefix, std::optional<typename Table::Key> from = {}) {
     TxnId first;
-    Names::scan(r, NamePrefix{name.dir, name.name}, [&](const NameKey& key, const Nothing&) {
+    const auto take = [&](const auto& key, const auto&) {
         first = key.txn;
         return false;
-    });
+    };
+    Table::scan(r, prefix, take, std::move(from));
     return first;
 }
+
+TxnId firstOf(const store::Reader& r, const EntryName& name) { return firstTxn<Names>(r, NamePrefix{name.dir, name.name}); }
 
 bool mayStart(const store::Reader& r, TxnId id, const std::vector<EntryName>& names) {
     return std::ranges::all_of(names, [&](const EntryName& name) { return firstOf(r, name) == id; });
@@ -70,28 +75,14 @@ Result<Check::Reply> checkNow(const store::Reader& r, const Check& op) {
 
 // A walk is worth nothing once somebody else may move directories: the lock never changes hands before its holder's end.
 TxnId Coordinator::moveHolder(const store::Reader& r) const {
-    TxnId holder = metaOf(r).mover;
-    if (holder.value != 0) return holder;
-    Moves::scan(
-        r, Moves::All{},
-        [&](const TxnKey& key, const Nothing&) {
-            holder = key.txn;
-            return false;
-        },
-        TxnKey{lowest_});
-    return holder;
+    const TxnId holder = metaOf(r).mover;
+    return holder.value != 0 ? holder : firstTxn<Moves>(r, Moves::All{}, TxnKey{lowest_});
 }
 
 TxnId Coordinator::lowestUnfinished(const store::Reader& r) {
-    TxnId lowest{metaOf(r).last_txn.value + 1};
-    Txns::scan(
-        r, Txns::All{},
-        [&](const TxnKey& key, const Txn&) {
-            lowest = key.txn;
-            return false;
-        },
-        TxnKey{lowest_});
-    return lowest_ = lowest;
+    const TxnId next{metaOf(r).last_txn.value + 1};
+    const TxnId first = firstTxn<Txns>(r, Txns::All{}, TxnKey{lowest_});
+    return lowest_ = first.value != 0 ? first : next;
 }
 
 raft::StateMachine::Class Coordinator::classify(std::string_view body) const {

@@ -4,6 +4,7 @@
 // begins with. Otherwise the policy comes last, when the parent has told it. By then others know the name, and the directory may
 // be elsewhere (SetParent::created_in).
 #include "cdc/ops/script.h"
+#include "core/data/names.h"
 
 namespace skua::cdc {
 
