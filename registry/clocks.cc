@@ -22,7 +22,7 @@ void Registry::nameClocks(const store::Reader& r, raft::Time now, raft::Leader& 
     if (clocksAt_.value != 0 && now.age.value < clocksAt_.value + kSecond) return;
     clocksAt_ = now.age;
     std::vector<std::pair<i64, ServerId>> ahead;
-    for (const auto& [id, heard] : heard_)
+    for (const auto& [id, heard] : memory_.heard)
         if (heard.clock.value != 0 && now.age.value - heard.at.value <= kUpWithin)
             ahead.emplace_back(raft::difference(heard.clock, heard.clock_here), id);
     std::sort(ahead.begin(), ahead.end());
@@ -37,9 +37,9 @@ void Registry::nameClocks(const store::Reader& r, raft::Time now, raft::Leader& 
                        fmt::format("The clock of {} is {} {} most others: set it, and keep it right with NTP.", server->name,
                                    inWords(much), by > right ? "ahead of" : "behind"));
     }
-    for (ServerId id : clocksOff_)
+    for (ServerId id : memory_.clocks_off)
         if (!off.contains(id)) leader.trouble(fmt::format("clock {}", id.value), {});
-    clocksOff_ = std::move(off);
+    memory_.clocks_off = std::move(off);
 }
 
 } // namespace skua::registry

@@ -52,28 +52,28 @@ std::string askToConfirm(const std::set<BlockServiceId>& disks) {
 void Registry::lead(const store::Reader& r, raft::Time now, raft::Leader& leader) {
     const Meta meta = metaOf(r);
     if (meta.config.shards == 0) return;
-    if (settled_ != meta.version) {
+    if (memory_.settled != meta.version) {
         assignGroups(r, meta, now, leader);
         if (formatGroups(r, meta, now, leader)) {
-            settled_ = meta.version;
-            unknownGroups_ = false;
+            memory_.settled = meta.version;
+            memory_.unknown_groups = false;
         }
     }
-    leader.trouble("lost", unknownGroups_ || unknownDisk_ > meta.last_disk ? kLost : "");
+    leader.trouble("lost", memory_.unknown_groups || memory_.unknown_disk > meta.last_disk ? kLost : "");
     judgeDisks(r, meta, now, leader); // comes first, because it notices that this machine has slept
     planMoves(r, now, leader);
     mendGroups(r, now, leader);
     spreadLeaders(r, now, leader);
     nameClocks(r, now, leader);
     raiseLevel(r, now, leader);
-    keys_.lead(r, now, leader);
-    growth_.lead(r, meta, summaries_, now, leader, lastToken_);
+    memory_.key_watch.lead(r, now, leader);
+    memory_.growth.lead(r, meta, memory_.summaries, now, leader, lastToken_);
 }
 
 void Registry::raiseLevel(const store::Reader& r, raft::Time now, raft::Leader& leader) {
-    if (now.age.value < levelsAt_.value + (now.level < kLevel ? kSecond / 5 : kSecond)) return;
-    levelsAt_ = now.age;
-    if (const auto due = levels_.next(r, now.age)) leader.propose(net::encodeRequest(*due));
+    if (now.age.value < memory_.levels_at.value + (now.level < kLevel ? kSecond / 5 : kSecond)) return;
+    memory_.levels_at = now.age;
+    if (const auto due = memory_.levels.next(r, now.age)) leader.propose(net::encodeRequest(*due));
 }
 
 std::vector<ServerRow> Registry::serversForShards(const Moves& all) const {
@@ -113,7 +113,7 @@ void Registry::assignGroups(const store::Reader& r, const Meta& meta, raft::Time
             const GroupId id = groupOf(kind, n);
             if (Groups::has(r, {id})) continue;
             unassigned++;
-            if (auto at = assigned_.find(id); at != assigned_.end() && at->second == meta.version) continue;
+            if (auto at = memory_.assigned.find(id); at != memory_.assigned.end() && at->second == meta.version) continue;
             if (!all) all = lookAtMoves(r, now.age);
             if (servers.empty()) servers = added ? serversForShards(*all) : serversOf(r, roleOf(id));
             const bool listens = now.age.value <= startedAt_.value + kUpWithin;
@@ -121,7 +121,7 @@ void Registry::assignGroups(const store::Reader& r, const Meta& meta, raft::Time
             SetGroup set;
             set.group.id = id;
             set.group.members = chooseMembers(servers, replicas, n, all->copies);
-            assigned_[id] = meta.version;
+            memory_.assigned[id] = meta.version;
             leader.propose(net::encodeRequest(set));
         }
     };
@@ -140,13 +140,13 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
         bool all = true;
         std::size_t done = 0;
         for (const raft::Member& member : row.members) {
-            Telling& t = telling_[{row.id, member.server}];
+            Telling& t = memory_.telling[{row.id, member.server}];
             done += t.done;
             if (t.done) continue;
             auto server = Servers::get(r, {member.server});
             if (server && member.store != 0 && server->store != member.store) continue;
-            const auto beat = heard_.find(member.server);
-            const Age last = std::max(startedAt_, beat == heard_.end() ? Age{} : beat->second.at);
+            const auto beat = memory_.heard.find(member.server);
+            const Age last = std::max(startedAt_, beat == memory_.heard.end() ? Age{} : beat->second.at);
             const bool added = kindOf(row.id) == GroupKind::kShard && numberOf(row.id) >= meta.config.shards;
             if (added && now.age.value > last.value + kGoneNs) continue; // it gets the log from the others if it returns
             all = false;
@@ -156,8 +156,8 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
             leader.tellHost(server->address.text, net::encodeRequest(format), t.token);
         }
         if (all && done > row.members.size() / 2 && finished++ < kAssignedTogether) {
-            if (auto at = assigned_.find(row.id); at == assigned_.end() || at->second != meta.version) {
-                assigned_[row.id] = meta.version;
+            if (auto at = memory_.assigned.find(row.id); at == memory_.assigned.end() || at->second != meta.version) {
+                memory_.assigned[row.id] = meta.version;
                 SetGroup set{row};
                 set.group.formatted = true;
                 leader.propose(net::encodeRequest(set));
@@ -168,27 +168,27 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
 }
 
 void Registry::heard(const store::Reader&, raft::Time now, u64 token, const Result<std::string>& reply, raft::Leader&) {
-    growth_.heard(token, now.age);
-    for (auto& [_, t] : mending_) {
+    memory_.growth.heard(token, now.age);
+    for (auto& [_, t] : memory_.mending) {
         if (t.token != token) continue;
         t.token = 0;
         t.not_before = Age{now.age.value + kRetryMendNs};
     }
-    for (auto& [_, t] : telling_) {
+    for (auto& [_, t] : memory_.telling) {
         if (t.token != token) continue;
         t.token = 0;
         if (reply) t.done = true;
         else t.not_before = Age{now.age.value + kRetryFormatNs};
-        if (reply.code() == Code::Exists) unknownGroups_ = true;
+        if (reply.code() == Code::Exists) memory_.unknown_groups = true;
     }
 }
 
 // Silent for long: dead, and repair begins. Back: up again. A new leader first listens for as long.
 void Registry::judgeDisks(const store::Reader& r, const Meta& meta, raft::Time now, raft::Leader& leader) {
-    if (now.age.value < decidedAt_.value + kSecond && decidedAt_.value != 0) return;
+    if (now.age.value < memory_.decided_at.value + kSecond && memory_.decided_at.value != 0) return;
     // This machine slept, perhaps with all others: it has heard of nobody because it did not listen.
-    if (decidedAt_.value != 0 && now.age.value > decidedAt_.value + kMinute) startedAt_ = now.age;
-    decidedAt_ = now.age;
+    if (memory_.decided_at.value != 0 && now.age.value > memory_.decided_at.value + kMinute) startedAt_ = now.age;
+    memory_.decided_at = now.age;
     const u64 limit = dead_.after_ns ? dead_.after_ns : deadAfter(meta.config.local);
     Meta would = meta; // as Decide will find it
     Decide decide;
@@ -198,7 +198,7 @@ void Registry::judgeDisks(const store::Reader& r, const Meta& meta, raft::Time n
     Disks::scan(r, Disks::All{}, [&](const DiskKey& key, const StoredDisk& row) {
         if (row.disk.state == DiskState::kRemoved) return true;
         Age up_at;
-        if (auto h = heard_.find(row.disk.server); h != heard_.end())
+        if (auto h = memory_.heard.find(row.disk.server); h != memory_.heard.end())
             if (auto d = h->second.disks.find(key.id); d != h->second.disks.end()) up_at = d->second.up_at;
         const bool dead = row.disk.state == DiskState::kDead;
         const bool silent = now.age.value - std::max(up_at, startedAt_).value > limit;
@@ -215,13 +215,13 @@ void Registry::judgeDisks(const store::Reader& r, const Meta& meta, raft::Time n
         return decide.disks.size() < 4096;
     });
     for (BlockServiceId id : waiting)
-        if (!waiting_.contains(id))
+        if (!memory_.waiting.contains(id))
             log::warn(
                 "disk is silent, but not declared dead, because too many failure domains are dead already; the network may be "
                 "the reason disk={}",
                 id.value);
-    waiting_ = std::move(waiting);
-    leader.trouble("undecided disks", askToConfirm(waiting_));
+    memory_.waiting = std::move(waiting);
+    leader.trouble("undecided disks", askToConfirm(memory_.waiting));
     if (!decide.disks.empty()) leader.propose(net::encodeRequest(decide));
 }
 

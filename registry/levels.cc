@@ -9,11 +9,6 @@ namespace {
 constexpr u64 kListenNs = 7 * kSecond; // then a new leader has heard every server that announces itself
 } // namespace
 
-void Levels::begin(Age now) {
-    end();
-    begunAt_ = now;
-}
-
 Age Levels::heardAt(ServerId server) const {
     const auto at = servers_.find(server);
     return at == servers_.end() ? Age{} : std::max(at->second.beat_at, at->second.said_at);

@@ -23,8 +23,7 @@ inline constexpr u64 kSilentNs = 15 * kSecond; // servers announce themselves ev
 
 class Levels {
 public:
-    void begin(Age now); // leading begins
-    void end() { *this = Levels(); }
+    explicit Levels(Age leads_since = {}) : begunAt_(leads_since) {}
     // A heartbeat: it is there, whatever its release.
     void beat(ServerId server, Age now) { servers_[server].beat_at = now; }
     // Every mount asks the registry for its map all the time.

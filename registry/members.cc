@@ -84,7 +84,7 @@ std::optional<raft::Members> nextStep(const store::Reader& r, const GroupRow& ro
 } // namespace
 
 std::optional<ServerRow> Registry::leaderOf(const store::Reader& r, GroupId group, Age now) const {
-    for (const auto& [id, heard] : heard_) {
+    for (const auto& [id, heard] : memory_.heard) {
         if (now.value - heard.at.value > kUpWithin) continue;
         if (std::find(heard.leads.begin(), heard.leads.end(), group) != heard.leads.end()) return Servers::get(r, {id});
     }
@@ -100,7 +100,7 @@ void Registry::noteMembers(const store::Reader& r, const GroupRow& told, raft::L
 bool Registry::mayHave(const store::Reader& r, ServerId server, ServerRole role) const {
     // An earlier release cannot read how a rebuilt registry begins.
     const bool rebuilt = role == ServerRole::kRegistry && metaOf(r).version.epoch >= kRebuiltEpoch;
-    return levels_.mayHaveGroups(r, server) && (!rebuilt || levels_.knows(server, levelFor(Feature::kRestore)));
+    return memory_.levels.mayHaveGroups(r, server) && (!rebuilt || memory_.levels.knows(server, levelFor(Feature::kRestore)));
 }
 
 Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {
@@ -113,11 +113,11 @@ Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {
         if (row.role == ServerRole::kBlocks) racks[machineOf(row)] = row.domain;
         if (row.role == ServerRole::kBlocks || row.role == ServerRole::kMount) return;
         Host& host = all.hosts[row.id] = {row, now.value - startedAt_.value};
-        host.leaving = leaving_.contains(row.id);
-        const auto at = heard_.find(row.id);
-        if (const auto came = registered_.find(row.name); came != registered_.end())
+        host.leaving = memory_.leaving.contains(row.id);
+        const auto at = memory_.heard.find(row.id);
+        if (const auto came = memory_.registered.find(row.name); came != memory_.registered.end())
             host.silent_ns = std::min(host.silent_ns, now.value - came->second.value);
-        if (at == heard_.end() || at->second.at < startedAt_) return;
+        if (at == memory_.heard.end() || at->second.at < startedAt_) return;
         const Heard& heard = at->second;
         host.silent_ns = std::min(host.silent_ns, now.value - heard.at.value);
         host.takes = row.store != 0 && row.replaced_by.value == 0 && !host.leaving && !heard.low &&
@@ -139,13 +139,15 @@ Moves Registry::lookAtMoves(const store::Reader& r, Age now) const {
 void Registry::planMoves(const store::Reader& r, raft::Time now, raft::Leader& leader) {
     if (now.age.value <= startedAt_.value + kUpWithin) return; // a new leader listens first
     // A move is checked before each of its steps.
-    if (move_ ? now.age.value < mendedAt_.value + kRetryMendNs : now.age.value < plannedAt_.value + kSecond) return;
-    plannedAt_ = now.age;
+    if (memory_.move ? now.age.value < memory_.mended_at.value + kRetryMendNs
+                     : now.age.value < memory_.planned_at.value + kSecond)
+        return;
+    memory_.planned_at = now.age;
     const auto old = [&](const auto& one) { return now.age.value > one.second.value + kGoneNs; };
-    std::erase_if(leaving_, old);
-    std::erase_if(registered_, old);
+    std::erase_if(memory_.leaving, old);
+    std::erase_if(memory_.registered, old);
     const Moves all = lookAtMoves(r, now.age);
-    if (move_) return watchMove(all, now.age);
+    if (memory_.move) return watchMove(all, now.age);
     if (const auto forget = all.toForget()) {
         log::info("metadata server is removed from the map server={} why=\"it is silent and has no groups\"",
                   all.host(forget->id).row.name);
@@ -153,30 +155,32 @@ void Registry::planMoves(const store::Reader& r, raft::Time now, raft::Leader& l
         return;
     }
     const auto move = all.next();
-    if (!move || (move->why == Move::Why::kSpread && now.age.value < movedAt_.value + all.dead_after_ns / 10)) return;
+    if (!move || (move->why == Move::Why::kSpread && now.age.value < memory_.moved_at.value + all.dead_after_ns / 10)) return;
     log::info("member moves group={} from={} to={} why=\"{}\"", numberOf(move->group), all.host(move->from.server).row.name,
               move->why == Move::Why::kSurplus ? "none" : all.host(move->to.server).row.name, all.reason(*move));
-    move_ = move;
-    movedAt_ = now.age;
+    memory_.move = move;
+    memory_.moved_at = now.age;
     watchMove(all, now.age);
 }
 
 void Registry::watchMove(const Moves& all, Age now) {
-    mendedFor_ = {};
-    moveIsSafe_ = all.safe(*move_, kJustHeardNs);
-    const std::string& from = all.host(move_->from.server).row.name;
-    if (std::ranges::count(all.groups.at(move_->group).members, move_->from) == 0) {
-        log::info("member has moved group={} from={}", numberOf(move_->group), from);
+    memory_.mended_for = {};
+    moveIsSafe_ = all.safe(*memory_.move, kJustHeardNs);
+    const std::string& from = all.host(memory_.move->from.server).row.name;
+    if (std::ranges::count(all.groups.at(memory_.move->group).members, memory_.move->from) == 0) {
+        log::info("member has moved group={} from={}", numberOf(memory_.move->group), from);
     } else {
-        const char* why = now.value > movedAt_.value + kLongestMoveNs ? "the move takes too long" : all.obstacle(*move_);
+        const char* why =
+            now.value > memory_.moved_at.value + kLongestMoveNs ? "the move takes too long" : all.obstacle(*memory_.move);
         if (!why) return;
         // The target counts as new again, so that other servers are tried first.
-        if (const auto to = heard_.find(move_->to.server); to != heard_.end() && now.value > movedAt_.value + kLongestMoveNs)
+        if (const auto to = memory_.heard.find(memory_.move->to.server);
+            to != memory_.heard.end() && now.value > memory_.moved_at.value + kLongestMoveNs)
             to->second.since = to->second.at;
-        log::warn("member stays group={} server={} why=\"{}\"", numberOf(move_->group), from, why);
+        log::warn("member stays group={} server={} why=\"{}\"", numberOf(memory_.move->group), from, why);
     }
-    move_.reset();
-    movedAt_ = now;
+    memory_.move.reset();
+    memory_.moved_at = now;
 }
 
 // ReplaceServer refuses servers that share a group, as most do once groups have spread. The leader first moves the old server's
@@ -185,36 +189,35 @@ Result<> Registry::admitReplacement(const store::Reader& r, Age now, const Repla
     const Moves all = lookAtMoves(r, now);
     const bool listens = now.value <= startedAt_.value + kUpWithin;
     if (!all.canSeparate(op.id, op.with, listens)) {
-        leaving_.erase(op.id);
+        memory_.leaving.erase(op.id);
         return Ok{};
     }
-    leaving_[op.id] = now;
+    memory_.leaving[op.id] = now;
     return Error(Code::Busy, fmt::format("the groups of {} are still moving to other servers; run the command again to continue",
                                          all.host(op.id).row.name));
 }
 
 void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& leader) {
-    if (mendedAt_.value != 0 && now.age.value < mendedAt_.value + kRetryMendNs) return;
-    mendedAt_ = now.age;
+    if (memory_.mended_at.value != 0 && now.age.value < memory_.mended_at.value + kRetryMendNs) return;
+    memory_.mended_at = now.age;
     const MapVersion version = metaOf(r).version;
-    if (mendedFor_ == version) return; // these are the members that shall be
+    if (memory_.mended_for == version) return; // these are the members that shall be
     bool due = false;
     const u32 replicas = std::max<u32>(1, metaOf(r).config.replicas);
     std::set<ServerId> needed, up, gone;
-    for (const auto& [id, heard] : heard_)
+    for (const auto& [id, heard] : memory_.heard)
         if (now.age.value - heard.at.value <= kJustHeardNs) up.insert(id);
-    Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow&) {
-        const auto heard = heard_.find(key.id);
-        const Age last = heard == heard_.end() ? startedAt_ : heard->second.at;
-        if (now.age.value > last.value + kGoneNs) gone.insert(key.id);
-        return true;
+    forEach<Servers>(r, [&](const ServerRow& row) {
+        const auto heard = memory_.heard.find(row.id);
+        const Age last = heard == memory_.heard.end() ? startedAt_ : heard->second.at;
+        if (now.age.value > last.value + kGoneNs) gone.insert(row.id);
     });
     forEach<Groups>(r, [&](const GroupRow& row) {
         for (const auto* list : {&row.members, &row.learners})
             for (const raft::Member& m : *list) needed.insert(m.server);
         due = due || !row.formatted;
         if (!row.formatted) return;
-        const Move* move = move_ && move_->group == row.id ? &*move_ : nullptr;
+        const Move* move = memory_.move && memory_.move->group == row.id ? &*memory_.move : nullptr;
         if (move && !moveIsSafe_) return;
         auto next = nextStep(r, row, replicas, up, gone, move);
         due = due || row.members.size() < replicas; // until somebody comes
@@ -223,7 +226,7 @@ void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& 
         due = true;
         const auto may = [&](const raft::Member& m) { return mayHave(r, m.server, roleOf(row.id)); };
         if (!std::ranges::all_of(next->learners, may)) return; // its folder gets the cluster's level first
-        Telling& t = mending_[row.id];
+        Telling& t = memory_.mending[row.id];
         if (t.token != 0 || now.age < t.not_before) return;
         auto leads = leaderOf(r, row.id, now.age);
         if (!leads) return;
@@ -236,16 +239,16 @@ void Registry::mendGroups(const store::Reader& r, raft::Time now, raft::Leader& 
         due = true;
         leader.propose(net::encodeRequest(DropServer{row.id}));
     });
-    if (!due) mendedFor_ = version;
+    if (!due) memory_.mended_for = version;
 }
 
 // Nobody leads two groups more than another one that could: a few groups at a time are handed over, each of which stands still
 // for some milliseconds.
 void Registry::spreadLeaders(const store::Reader& r, raft::Time now, raft::Leader& leader) {
-    if (now.age.value < std::max(leadsAt_, startedAt_).value + kSpreadLeadersNs) return;
-    leadsAt_ = now.age;
+    if (now.age.value < std::max(memory_.leads_at, startedAt_).value + kSpreadLeadersNs) return;
+    memory_.leads_at = now.age;
     std::map<ServerId, u64> leads;
-    for (const auto& [id, heard] : heard_)
+    for (const auto& [id, heard] : memory_.heard)
         if (now.age.value - heard.at.value <= 2 * kSecond) leads[id] = heard.leads.size();
     u32 told = 0;
     Groups::scan(r, Groups::All{}, [&](const GroupKey& key, const GroupRow& row) {
@@ -254,11 +257,11 @@ void Registry::spreadLeaders(const store::Reader& r, raft::Time now, raft::Leade
         if (!leader_row || !leads.contains(leader_row->id)) return true;
         const raft::Member* least = nullptr;
         for (const raft::Member& m : row.members) {
-            if (!leads.contains(m.server) || heard_.at(m.server).low || clocksOff_.contains(m.server)) continue;
+            if (!leads.contains(m.server) || memory_.heard.at(m.server).low || memory_.clocks_off.contains(m.server)) continue;
             if (!least || leads[m.server] < leads[least->server]) least = &m;
         }
         if (!least || leads[least->server] + 2 > leads[leader_row->id]) return true;
-        Telling& t = mending_[key.id];
+        Telling& t = memory_.mending[key.id];
         if (t.token != 0 || now.age < t.not_before) return true;
         t.token = ++lastToken_;
         leader.tellHost(leader_row->address.text, net::encodeRequest(raft::MoveLeader{key.id, *least}), t.token);
@@ -266,7 +269,7 @@ void Registry::spreadLeaders(const store::Reader& r, raft::Time now, raft::Leade
         leads[least->server]++;
         return ++told < kSpreadTogether;
     });
-    if (told > 0) leadsAt_ = Age{now.age.value - kSpreadLeadersNs + 2 * kSecond}; // the next one soon
+    if (told > 0) memory_.leads_at = Age{now.age.value - kSpreadLeadersNs + 2 * kSecond}; // the next one soon
 }
 
 } // namespace skua::registry

@@ -1,6 +1,7 @@
 #include "registry/state.h"
 
 #include <algorithm>
+#include <set>
 #include "core/base/sim_check.h"
 #include "core/net/security/rights.h"
 #include "registry/ops/apply.h"
@@ -91,7 +92,7 @@ Result<> Registry::admit(const store::Reader& r, raft::Time now, const raft::Com
     if (!c.server && !clientsMayAsk(c.body)) return net::needsClusterKey();
     TRY_OK(raft::levelAllows(now, std::visit([]<class Op>(const Op&) { return firstLevelOf<Op>(); }, request)));
     if (std::holds_alternative<AddShards>(request)) return admitShards(r, now.age);
-    if (const auto* server = std::get_if<Register>(&request)) registered_[server->name] = now.age;
+    if (const auto* server = std::get_if<Register>(&request)) memory_.registered[server->name] = now.age;
     if (const auto* replace = std::get_if<ReplaceServer>(&request)) return admitReplacement(r, now.age, *replace);
     return Ok{};
 }
@@ -110,7 +111,7 @@ void Registry::apply(store::Transaction& t, raft::Time now, const raft::Command&
     const MapVersion version = context.meta.version;
     const ServerId last_server = context.meta.last_server;
     const BlockServiceId last_disk = context.meta.last_disk;
-    if (const auto* disk = std::get_if<RegisterDisk>(&request)) unknownDisk_ = std::max(unknownDisk_, disk->id);
+    if (const auto* disk = std::get_if<RegisterDisk>(&request)) memory_.unknown_disk = std::max(memory_.unknown_disk, disk->id);
     out.answer = std::visit(
         [&](const auto& op) -> raft::Answer {
             using Op = std::remove_cvref_t<decltype(op)>;
@@ -143,7 +144,7 @@ std::optional<raft::Answer> Registry::query(const store::Reader& r, raft::Time n
     if (std::holds_alternative<GetOwnKey>(request))
         return raft::Answer{
             {}, wire::encode(GetOwnKey::Reply{c.limits ? std::optional(*c.limits) : std::nullopt, keys::settingsOf(r)})};
-    if (std::holds_alternative<GetLevels>(request)) return raft::Answer{{}, wire::encode(levels_.report(r, now.age))};
+    if (std::holds_alternative<GetLevels>(request)) return raft::Answer{{}, wire::encode(memory_.levels.report(r, now.age))};
     if (std::holds_alternative<GetShards>(request)) return raft::answerOf(shards(r, now));
     if (const auto* get = std::get_if<GetChanges>(&request)) return changes(r, now.age, *get, last);
     auto* get = std::get_if<GetMap>(&request);
@@ -165,22 +166,22 @@ std::optional<raft::Answer> Registry::changes(const store::Reader& r, Age now, c
     if (maps_.map().version != meta.version)
         if (ClusterMap map = mapOf(r, meta); !r.failed()) maps_.update(std::move(map));
     if (!newer && get.wait && !last) return std::nullopt;
-    if (get.hints && hints_.due(meta.version, now)) {
+    if (get.hints && memory_.hints.due(meta.version, now)) {
         std::vector<DiskHint> disks = diskHints(r, now);
         std::vector<ServerHint> servers = serverHints(r, now);
-        if (!r.failed()) hints_.update(meta.version, now, std::move(disks), std::move(servers));
+        if (!r.failed()) memory_.hints.update(meta.version, now, std::move(disks), std::move(servers));
     }
     GetChanges::Reply reply;
     if (newer) maps_.answer(get.since, reply);
-    if (get.hints) hints_.answer(*get.hints, get.servers, reply);
+    if (get.hints) memory_.hints.answer(*get.hints, get.servers, reply);
     return raft::Answer{{}, wire::encode(reply)};
 }
 
 Result<GetShards::Reply> Registry::shards(const store::Reader& r, raft::Time now) const {
     TRY_OK(raft::levelAllows(now, levelFor(Feature::kSummaries)));
     const Meta meta = metaOf(r);
-    const raft::GroupSummary* coordinator = summaries_.of(kCoordinatorGroup, now.age);
-    return GetShards::Reply{summaries_.inodes(meta.config.shards), wantedShards(r, meta),
+    const raft::GroupSummary* coordinator = memory_.summaries.of(kCoordinatorGroup, now.age);
+    return GetShards::Reply{memory_.summaries.inodes(meta.config.shards), wantedShards(r, meta),
                             coordinator ? coordinator->shards : u16{0}};
 }
 
@@ -189,10 +190,11 @@ raft::Answer Registry::tell(const store::Reader& r, raft::Time now, const raft::
     if (!wire::decode(c.body, request)) return {Code::Invalid, {}};
     if (!c.server) return {net::needsClusterKey(), {}};
     if (const auto* beat = std::get_if<Heartbeat>(&request)) return heartbeat(r, now, *beat, leader);
-    if (const auto* announce = std::get_if<Announce>(&request)) return raft::answerOf(levels_.announced(r, *announce, now.age));
+    if (const auto* announce = std::get_if<Announce>(&request))
+        return raft::answerOf(memory_.levels.announced(r, *announce, now.age));
     const auto* word = std::get_if<Upgrade>(&request);
     if (!word) return {Code::Invalid, {}};
-    const auto due = levels_.told(r, *word, now);
+    const auto due = memory_.levels.told(r, *word, now);
     if (!due) return {due.error(), {}};
     if (*due) leader.propose(net::encodeRequest(**due));
     return {{}, wire::encode(Done{})};
@@ -210,8 +212,8 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
     if (beat.incarnation != server->incarnation) return {Error(Code::Stale, "a newer process of this name has registered"), {}};
     if (beat.disks.size() > 4096 || beat.leads.size() > 8192 || beat.summaries.size() > 8192 || beat.groups.size() > 64)
         return {Error(Code::TooLarge, "a heartbeat is too large"), {}};
-    levels_.beat(beat.server, now.age);
-    Heard& heard = heard_[beat.server];
+    memory_.levels.beat(beat.server, now.age);
+    Heard& heard = memory_.heard[beat.server];
     if (heard.incarnation != beat.incarnation || now.age.value > heard.at.value + kUpWithin) heard.since = now.age;
     heard.at = now.age;
     heard.incarnation = beat.incarnation;
@@ -228,11 +230,11 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
         if (told.up) d.up_at = now.age;
     }
     for (const GroupRow& told : beat.groups) noteMembers(r, told, leader);
-    for (const raft::GroupSummary& summary : beat.summaries) summaries_.hear(summary, now.age);
+    for (const raft::GroupSummary& summary : beat.summaries) memory_.summaries.hear(summary, now.age);
     const Meta meta = metaOf(r);
     Heartbeat::Reply reply{.version = meta.version, .keys = keys::versionOf(r, meta.version.epoch)};
     if (server->role == ServerRole::kBlocks && now.has(Feature::kSummaries))
-        reply.work = summaries_.work(meta.config.shards, now.age);
+        reply.work = memory_.summaries.work(meta.config.shards, now.age);
     return {{}, wire::encode(reply)};
 }
 
@@ -243,13 +245,13 @@ std::vector<DiskHint> Registry::diskHints(const store::Reader& r, Age now) const
     std::vector<DiskHint> hints;
     forEach<Disks>(r, [&](const StoredDisk& row) {
         DiskHint hint;
-        if (auto h = heard_.find(row.disk.server); h != heard_.end())
+        if (auto h = memory_.heard.find(row.disk.server); h != memory_.heard.end())
             if (auto d = h->second.disks.find(row.disk.id); d != h->second.disks.end()) {
                 hint = d->second.told;
                 hint.up = hint.up && now.value - h->second.at.value <= kUpWithin;
             }
         // A new leader has not heard of everybody yet: who was up is taken to be.
-        if (!heard_.contains(row.disk.server) && now.value - startedAt_.value <= kUpWithin)
+        if (!memory_.heard.contains(row.disk.server) && now.value - startedAt_.value <= kUpWithin)
             hint.up = row.disk.state != DiskState::kDead;
         hint.id = row.disk.id;
         hints.push_back(hint);
@@ -259,51 +261,26 @@ std::vector<DiskHint> Registry::diskHints(const store::Reader& r, Age now) const
 
 std::vector<ServerHint> Registry::serverHints(const store::Reader& r, Age now) const {
     std::vector<ServerHint> hints;
-    Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow&) {
+    forEach<Servers>(r, [&](const ServerRow& row) {
         ServerHint hint;
-        hint.id = key.id;
+        hint.id = row.id;
         hint.silent_ms = ~0ull;
-        if (auto h = heard_.find(key.id); h != heard_.end()) {
+        if (auto h = memory_.heard.find(row.id); h != memory_.heard.end()) {
             hint.silent_ms = (now.value - h->second.at.value) / kMillisecond;
             hint.up = now.value - h->second.at.value <= kUpWithin;
             hint.leads = h->second.leads;
             hint.low = h->second.low;
         }
         hints.push_back(hint);
-        return true;
     });
     return hints;
 }
 
 void Registry::started(const store::Reader&, raft::Time now, raft::Leader& leader) {
     stopped();
-    hints_ = HintFeed(leader.random().next());
+    memory_.hints = HintFeed(leader.random().next());
     startedAt_ = now.age;
-    levels_.begin(now.age);
-}
-
-void Registry::stopped() {
-    heard_.clear();
-    telling_.clear();
-    assigned_.clear();
-    mending_.clear();
-    move_.reset();
-    leaving_.clear();
-    registered_.clear();
-    leadsAt_ = mendedAt_ = plannedAt_ = movedAt_ = {};
-    mendedFor_ = {};
-    decidedAt_ = {};
-    waiting_.clear();
-    unknownGroups_ = false;
-    unknownDisk_ = {};
-    clocksOff_.clear();
-    settled_ = {};
-    levelsAt_ = {};
-    levels_.end();
-    hints_ = HintFeed();
-    summaries_ = {};
-    growth_ = {};
-    keys_ = {};
+    memory_.levels = Levels(now.age);
 }
 
 void Registry::format(store::Transaction& t, raft::Time, std::string_view config) {

@@ -36,7 +36,7 @@ class Registry final : public raft::StateMachine {
 public:
     explicit Registry(DeadSettings dead = {}) : dead_(dead) {}
 
-    void sawOlderClient(u32 protocol) override { levels_.sawClient(protocol); }
+    void sawOlderClient(u32 protocol) override { memory_.levels.sawClient(protocol); }
     Class classify(std::string_view body) const override;
     bool clientsMayAsk(std::string_view body) const override;
     bool routine(std::string_view body) const override;
@@ -46,7 +46,7 @@ public:
     std::optional<raft::Answer> query(const store::Reader& r, raft::Time now, const raft::Command& c, bool last) override;
     raft::Answer tell(const store::Reader& r, raft::Time now, const raft::Command& c, raft::Leader& leader) override;
     void started(const store::Reader& r, raft::Time now, raft::Leader& leader) override;
-    void stopped() override;
+    void stopped() override { memory_ = Memory(); }
     void lead(const store::Reader& r, raft::Time now, raft::Leader& leader) override;
     void heard(const store::Reader& r, raft::Time now, u64 token, const Result<std::string>& reply,
                raft::Leader& leader) override;
@@ -99,30 +99,32 @@ private:
     const DeadSettings dead_;
     MapFeed maps_;
 
-    // The leader's memory; empty without leadership.
-    std::map<ServerId, Heard> heard_;
-    std::map<std::pair<GroupId, ServerId>, Telling> telling_;
-    std::map<GroupId, MapVersion> assigned_; // proposed at this version, not applied yet
-    std::map<GroupId, Telling> mending_;     // the leader of a group was told to change its members, or to hand over
-    std::optional<Move> move_;
-    bool moveIsSafe_ = false;
-    Age plannedAt_, movedAt_;               // movedAt_: when the latest move began or ended
-    std::map<ServerId, Age> leaving_;       // when an administrator last asked to replace it
-    std::map<std::string, Age> registered_; // lately, by name: these servers may not have sent a heartbeat yet
-    Age decidedAt_, leadsAt_, mendedAt_;
-    MapVersion mendedFor_; // every group of this version has the members that it shall have
-    Age startedAt_, clocksAt_, levelsAt_;
-    Levels levels_;
-    HintFeed hints_;
-    Summaries summaries_;
-    Growth growth_;
-    keys::Watch keys_;
+    // What the leader forgets when its leadership begins or ends.
+    struct Memory {
+        std::map<ServerId, Heard> heard;
+        std::map<std::pair<GroupId, ServerId>, Telling> telling;
+        std::map<GroupId, MapVersion> assigned; // proposed at this version, not applied yet
+        std::map<GroupId, Telling> mending;     // the leader of a group was told to change its members, or to hand over
+        std::optional<Move> move;
+        Age planned_at, moved_at;              // moved_at: when the latest move began or ended
+        std::map<ServerId, Age> leaving;       // when an administrator last asked to replace it
+        std::map<std::string, Age> registered; // lately, by name: these servers may not have sent a heartbeat yet
+        Age decided_at, leads_at, mended_at, levels_at;
+        MapVersion mended_for; // every group of this version has the members that it shall have
+        Levels levels;
+        HintFeed hints;
+        Summaries summaries;
+        Growth growth;
+        keys::Watch key_watch;
+        std::set<ServerId> clocks_off;    // named as such
+        bool unknown_groups = false;      // servers have them, of another registry
+        BlockServiceId unknown_disk;      // the highest number that a disk has come with
+        std::set<BlockServiceId> waiting; // silent, and too many domains are: said once
+        MapVersion settled;               // every group of this version has members, all formatted
+    } memory_;
+    bool moveIsSafe_ = false; // of Memory::move
+    Age startedAt_, clocksAt_;
     keys::OwnKeys ownKeys_;
-    std::set<ServerId> clocksOff_;     // named as such
-    bool unknownGroups_ = false;       // servers have them, of another registry
-    BlockServiceId unknownDisk_;       // the highest number that a disk has come with
-    std::set<BlockServiceId> waiting_; // silent, and too many domains are: said once
-    MapVersion settled_;               // every group of this version has members, all formatted
     u64 lastToken_ = 0;
 };
 
