@@ -104,7 +104,6 @@ public:
     bool takeEntry(std::string payload);
     bool takeCarried(std::string_view payload);
 
-    GroupId group() const { return group_; }
     const VoteRow& vote() const { return vote_; }
     const std::deque<LoggedEntry>& entries() const { return entries_; }
     bool empty() const { return vote_.term.value == 0 && entries_.empty() && start_.index.value == 0; }

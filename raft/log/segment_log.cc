@@ -117,34 +117,31 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
     log->trouble_ = scan.trouble;
     log->writer_.startAfter(found);
     log->noted_ = scan.last_write;
-    const bool sound = !scan.corrupt || options.in_spite_of_damage;
-    if (sound) {
-        // Before it goes, the newest one is another.
-        if (scan.unwritten.contains(extent.newest)) TRY_OK(log->extentFile_.write(log->writer_.extent()));
-        log->removeFiles(log->forget({scan.unwritten.begin(), scan.unwritten.end()}), false);
+    if (scan.corrupt && !options.in_spite_of_damage) {
+        log->failed_ = true; // nothing is appended behind damage: a human looks first
+        return log;
     }
+    // Before it goes, the newest one is another.
+    if (scan.unwritten.contains(extent.newest)) TRY_OK(log->extentFile_.write(log->writer_.extent()));
+    log->removeFiles(log->forget({scan.unwritten.begin(), scan.unwritten.end()}), false);
     const u64 next = found.next;
     log->newBytes_ = options.idle_segment_bytes != 0 ? options.idle_segment_bytes : options.segment_bytes;
     log->opened_ = ring.now();
-    if (sound) {
-        auto made = log->makeSegment(log->pathOf(next), log->newBytes_);
-        if (!made && made.code() == Code::NoSpace) {
-            // Nothing is appended to old ones any more: what they have behind their last record is room.
-            for (const auto& [segment, end] : scan.ends)
-                if (log->writer_.closed().contains(segment)) giveBackTail(log->pathOf(segment), end, options.segment_bytes);
-            made = log->makeSegment(log->pathOf(next), log->newBytes_);
-        }
-        if (!made && made.code() != Code::NoSpace) return made.error();
-        if (made) {
-            log->fd_ = *made;
-            log->writer_.openSegment(next, log->newBytes_);
-        } else { // the first append waits for room
-            log->cramped_ = true;
-            log::error("log has no room for a first segment why=\"{}\"", made.error().message());
-            log->tasks_.spawn(log->prepareNext());
-        }
-    } else {
-        log->failed_ = true; // nothing is appended behind damage: a human looks first
+    auto made = log->makeSegment(log->pathOf(next), log->newBytes_);
+    if (!made && made.code() == Code::NoSpace) {
+        // Nothing is appended to old ones any more: what they have behind their last record is room.
+        for (const auto& [segment, end] : scan.ends)
+            if (log->writer_.closed().contains(segment)) giveBackTail(log->pathOf(segment), end, options.segment_bytes);
+        made = log->makeSegment(log->pathOf(next), log->newBytes_);
+    }
+    if (!made && made.code() != Code::NoSpace) return made.error();
+    if (made) {
+        log->fd_ = *made;
+        log->writer_.openSegment(next, log->newBytes_);
+    } else { // the first append waits for room
+        log->cramped_ = true;
+        log::error("log has no room for a first segment why=\"{}\"", made.error().message());
+        log->tasks_.spawn(log->prepareNext());
     }
     return log;
 }

@@ -48,8 +48,6 @@ public:
     void marked(u64 up_to) { marked_ = std::max(marked_, up_to + 1); } // by a write with nothing in it: it needs no mark itself
 
     u64 segment() const { return segment_; }
-    u64 segmentBytes() const { return segmentBytes_; }
-    u64 at() const { return at_; }
     u64 durable() const { return durable_; }
     bool wantsMark() const { return marked_ < durable_; }
     // This segment has a write in it, durably.

@@ -67,8 +67,8 @@ Task<> Presence::keep(registry::Register self, const Server& server, std::functi
         beat.incarnation = incarnation_;
         beat.wall = ring_.wall();
         beat.low = server.low();
-        for (const auto& [group, _] : server.appliedIndexes())
-            if (server.leads(group)) beat.leads.push_back(group);
+        for (const auto& [group, replica] : server.replicas())
+            if (replica->leading()) beat.leads.push_back(group);
         beat.groups = otherThanMapped(server);
         beat.summaries = server.summaries();
         auto heard = co_await registrar_.query(kRegistryGroup, beat);

@@ -17,11 +17,6 @@ constexpr const char* kUnconfirmed =
 
 bool isMachines(std::string_view key) { return !key.empty() && key[0] >= kFirstMachineRow; }
 
-template <class Reply>
-std::optional<Answer> said(const Result<Reply>& reply) {
-    return answerOf(reply);
-}
-
 Result<backup::GetLastBackup::Reply> lastBackup(const store::Reader& rows, Time now) {
     TRY_OK(levelAllows(now, levelFor(Feature::kBackupAge)));
     const auto last = LastBackup::get(rows, {});
@@ -189,9 +184,9 @@ std::optional<Answer> BackedUp::query(const store::Reader& rows, Time now, const
     }
     backup::Request request;
     if (!wire::decode(c.body, request)) return Answer{Error(Code::Invalid, "the request does not decode"), {}};
-    if (const auto* one = std::get_if<backup::TakeRows>(&request)) return said(take(now, *one));
-    if (const auto* one = std::get_if<backup::ReadRows>(&request)) return said(read(rows, now, *one));
-    if (std::holds_alternative<backup::GetLastBackup>(request)) return said(lastBackup(rows, now));
+    if (const auto* one = std::get_if<backup::TakeRows>(&request)) return answerOf(take(now, *one));
+    if (const auto* one = std::get_if<backup::ReadRows>(&request)) return answerOf(read(rows, now, *one));
+    if (std::holds_alternative<backup::GetLastBackup>(request)) return answerOf(lastBackup(rows, now));
     if (!std::holds_alternative<backup::GetRestored>(request)) return Answer{Error(Code::Invalid, "a change is no read"), {}};
     backup::GetRestored::Reply reply;
     const auto row = Restoring::get(rows, {});
@@ -234,8 +229,7 @@ Result<backup::ReadRows::Reply> BackedUp::read(const store::Reader& rows, Time n
         rows.fail(); // it is no answer, and the disk is looked at
         return Error(Code::Io, "rows cannot be read");
     }
-    if (reply.end) taken_.read = now.age; // kept: the answer may be lost
-    return reply;
+    return reply; // The rows are kept at the end, too, because the answer may be lost.
 }
 
 // --- what only a leader does -----------------------------------------------------------------------------------

@@ -128,7 +128,7 @@ Admission::Asked Admission::pop(Lane lane) {
 }
 
 // Of the counts and the index; its place in the list is the caller's.
-void Admission::drop(Item& item) {
+void Admission::drop(const Item& item) {
     if (item.hash != 0) joinable_.erase(item.hash);
     queued_--;
     queuedBytes_ -= item.bytes;
@@ -150,16 +150,13 @@ void Admission::gone(u64 connection, std::vector<u64>& dropped) {
     for (std::size_t lane = 0; lane < kLanes; lane++) {
         auto& items = client->second.lanes[lane];
         if (items.empty()) continue;
-        for (auto item = items.begin(); item != items.end();) {
-            if (!item->asked.also.empty()) { // others wait for it
-                ++item;
-                continue;
-            }
-            dropped.push_back(item->asked.token);
-            drop(*item);
-            held_.erase(item->asked.token);
-            item = items.erase(item);
-        }
+        items.remove_if([&](const Item& item) {
+            if (!item.asked.also.empty()) return false; // others wait for it
+            dropped.push_back(item.asked.token);
+            drop(item);
+            held_.erase(item.asked.token);
+            return true;
+        });
         if (items.empty()) std::erase(rings_[lane], connection);
     }
     client->second.gone = true;

@@ -117,7 +117,7 @@ private:
     bool mayServe(Lane lane, Hold hold) const;
     std::size_t keptFor(Class c, Hold hold) const;
     Asked pop(Lane lane);
-    void drop(Item& item);
+    void drop(const Item& item);
 
     const AdmissionLimits limits_;
     std::unordered_map<u64, Client> clients_;   // looked up only, never gone through
