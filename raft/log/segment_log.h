@@ -29,8 +29,10 @@
 
 namespace skua::raft {
 
+inline constexpr u64 kSegmentBytes = 64u << 20;
+
 struct SegmentLogOptions {
-    u64 segment_bytes = 64u << 20;
+    u64 segment_bytes = kSegmentBytes;
     // If not 0, segments have this size until the log is busy: a quarter of one is written within kLogBusyNs, or a write needs
     // more.
     u64 idle_segment_bytes = 0;

@@ -8,7 +8,6 @@ namespace skua::raft {
 SegmentLogOptions HostLog::optionsWith(std::function<std::string(GroupId)> state) const {
     SegmentLogOptions options;
     options.log_id = dir_.logId();
-    options.segment_bytes = segmentBytes_;
     options.state = std::move(state);
     return options;
 }

@@ -16,8 +16,8 @@ namespace skua::raft {
 
 class HostLog {
 public:
-    HostLog(Ring& ring, Offload& offload, DataDir& dir, HostRows& rows, Server& server, u64 segment_bytes)
-        : ring_(ring), offload_(offload), dir_(dir), rows_(rows), server_(server), segmentBytes_(segment_bytes) {}
+    HostLog(Ring& ring, Offload& offload, DataDir& dir, HostRows& rows, Server& server)
+        : ring_(ring), offload_(offload), dir_(dir), rows_(rows), server_(server) {}
 
     // Visits every record, and blocks meanwhile. `idle_segment_bytes` is as in SegmentLogOptions.
     Result<> open(u64 idle_segment_bytes, const std::function<void(const Record&)>& visit);
@@ -45,11 +45,10 @@ private:
     DataDir& dir_;
     HostRows& rows_;
     Server& server_;
-    const u64 segmentBytes_;
     std::unique_ptr<SegmentLog> log_;
     bool wasWritten_ = false, mended_ = false;
     Monotonic lastAppend_;
-    LogCut cut_{segmentBytes_};
+    LogCut cut_{kSegmentBytes};
     std::size_t flushedGroups_ = 0; // So many groups have flushed rows.
 };
 

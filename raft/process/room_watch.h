@@ -24,59 +24,36 @@
 
 namespace skua::raft {
 
-inline constexpr u64 kRoomCheckNs = 400 * kMillisecond;
-inline constexpr u64 kMostLeastRoom = 1u << 30;
 inline constexpr u64 kIdleSegmentBytes = 4u << 20;
-inline constexpr u64 kLeastToStart = 8u << 20;
-inline constexpr u64 kRoomSaidNs = kMinute; // what it says in the log, at most so often
-
-struct Room {
-    u64 free = 0, least = 0;
-};
-Room roomOf(const std::string& dir, u64 segment_bytes);
-// A start on a full disk takes a new segment, and rows must be flushed before an old one can go.
-inline u64 reserveOf(u64 segment_bytes) { return segment_bytes / 4 * 5; }
 
 // Before rows and log are opened: the reserve goes if they would not fit. Without room even for the rows it waits, and
 // says so. Blocking; before signals are caught.
-void waitForRoomToStart(const std::string& dir, const std::string& reserve, u64 segment_bytes);
+void waitForRoomToStart(const DataDir& folder);
 
 class RoomWatch {
 public:
     // `folder` outlives this. `frugal`: the server is one of several on its disk, as in a local cluster.
-    RoomWatch(Ring& ring, Offload& offload, const DataDir& folder, std::string name, u64 segment_bytes, bool frugal)
-        : ring_(ring),
-          offload_(offload),
-          folder_(folder),
-          name_(std::move(name)),
-          dir_(folder.path()),
-          reserve_(folder.reservePath()),
-          segmentBytes_(segment_bytes),
-          frugal_(frugal) {}
+    RoomWatch(Ring& ring, Offload& offload, const DataDir& folder, std::string name, bool frugal)
+        : ring_(ring), offload_(offload), folder_(folder), name_(std::move(name)), frugal_(frugal) {}
 
     // Less than four times `least` is free: a fifth of the file system, or 4 GiB.
-    bool tight() const {
-        const Room room = roomOf(dir_, segmentBytes_);
-        return room.free < 4 * room.least;
-    }
+    bool tight() const;
     // They give way when the disk is tight. `rows` and this object outlive them.
     MakeBacklogFile backlogFiles(const store::KvRocksdb& rows) const;
     // While this holds, the server makes no reserve, and its log begins with small segments.
-    bool sparesDisk() const { return frugal_ && roomOf(dir_, segmentBytes_).free >= 4 * kMostLeastRoom; }
+    bool sparesDisk() const;
     bool folderLost() const { return !lost_.empty(); }
     // For ever; `changed` is pulsed when it has become low or has not been so any more.
     Task<> watch(Server& server, const SegmentLog& log, store::KvRocksdb& rows, Event& changed);
 
 private:
-    bool makeReserve() const;          // blocking
     bool lookAtFolder(Server& server); // false: it is lost
 
     Ring& ring_;
     Offload& offload_;
     const DataDir& folder_;
-    const std::string name_, dir_, reserve_;
+    const std::string name_;
     std::string lost_; // why, as it was said last
-    const u64 segmentBytes_;
     const bool frugal_;
     Monotonic said_;
 };

@@ -82,7 +82,7 @@ public:
           setup_(std::move(setup)),
           dir_(std::move(dir)),
           offload_(ring, 3, "host"),
-          room_(ring, offload_, dir_, options.name, options.segment_bytes, setup_.local),
+          room_(ring, offload_, dir_, options.name, setup_.local),
           gate_(ring, setup_.keys, setup_.key_file),
           network_(ring, credentials(), *this, {.gate = &gate_}),
           peers_(ring, credentials(), [this, old = dir_.registryOfOld()] { return registryAddresses(options_.common, old); }),
@@ -154,7 +154,7 @@ private:
     Result<> recover() {
         TRY(rows_, HostRows::open(ring_, dir_.rowsPath(), setup_.cache_bytes, setup_.loops));
         server_ = makeServer();
-        log_ = std::make_unique<HostLog>(ring_, offload_, dir_, *rows_, *server_, options_.segment_bytes);
+        log_ = std::make_unique<HostLog>(ring_, offload_, dir_, *rows_, *server_);
         u64 records = 0, foreign = 0, bytes = 0;
         const u64 began = ring_.now().value;
         const auto replay = [&](const Record& record) {
@@ -462,7 +462,7 @@ int runHost(const HostOptions& options, HostRole role) {
         return fail(same.error().detail);
     auto dir = DataDir::open(options.common.dir, role.kind, options.name, keys->cluster());
     if (!dir) return fail(dir.error().detail.empty() ? dir.error().message() : dir.error().detail);
-    waitForRoomToStart(dir->path(), dir->reservePath(), options.segment_bytes);
+    waitForRoomToStart(*dir);
     if (auto empty = dir->setAside(); !empty) return fail(empty.error().detail); // of one that was given up
     auto ring = Ring::makeOrExit({.spin_ns = 30 * kMicrosecond});
     Signals signals(*ring);

@@ -45,7 +45,6 @@ struct HostOptions {
     std::string cache_mib;    // --cache-mib (cache_size.h)
     std::string monitor;      // --monitor (core/net/monitoring/monitor.h)
     u64 loops = 1;            // --loops (group_loops.h); 0: as configured, or by the machine
-    u64 segment_bytes = 64u << 20;
 };
 // Adds the options that every host has.
 void hostFlags(Flags& flags, HostOptions& options);
