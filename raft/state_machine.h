@@ -85,7 +85,7 @@ public:
     virtual ~Leader() = default;
     // An entry of our own (Command::own). Not remembered; may be lost with the leadership.
     virtual void propose(std::string body) = 0;
-    // With Feature::kEarlierWall: the entry has this wall time, which may be before that of earlier entries.
+    // With Feature::kEarlierWall: the entry has this wall time, which may be before that of earlier entries. 0: as propose().
     virtual void proposeAt(Wall, std::string body) { propose(std::move(body)); }
     // Asks another group's leader and repeats until it answers (not Busy, NotLeader, Unavailable); the
     // answer comes to StateMachine::heard with this token, on the same leadership, or never.

@@ -4,16 +4,9 @@
 
 namespace skua::raft {
 
-std::vector<GroupId> LogCut::lagging(const Server& server) const {
-    std::vector<GroupId> all;
-    for (const auto& [id, index] : held_)
-        if (server.replicas().at(id)->log().lags(index)) all.push_back(id);
-    return all;
-}
-
 bool LogCut::worthIt(const Server& server) const {
     u64 bytes = 0;
-    for (const GroupId group : lagging(server)) bytes += server.replicas().at(group)->log().carrySize();
+    for (const GroupId group : due_) bytes += server.replicas().at(group)->log().carrySize();
     return closed_.size() * segmentBytes_ >= kCutWorth * bytes;
 }
 
@@ -40,16 +33,16 @@ LogCut::Do LogCut::next(Server& server, const std::vector<u64>& closed, Monotoni
         step_ = Step::kApplied;
     }
     if (step_ == Step::kApplied) {
-        if (!lagging(server).empty()) {
-            if (patient) return Do::kWait;
-            if (!worthIt(server)) {
-                giveUp();
-                return Do::kNothing;
-            }
+        due_.clear();
+        for (const auto& [id, index] : held_)
+            if (server.replicas().at(id)->log().lags(index)) due_.push_back(id);
+        if (!due_.empty() && patient) return Do::kWait;
+        if (!due_.empty() && !worthIt(server)) {
+            giveUp();
+            return Do::kNothing;
         }
         // Before the flush: what is applied while it goes on may not be in it.
         applied_ = server.appliedIndexes();
-        due_ = lagging(server);
         step_ = Step::kFlush;
     }
     if (step_ == Step::kCarry) {

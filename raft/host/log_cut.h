@@ -40,7 +40,6 @@ public:
 
 private:
     enum class Step : u8 { kIdle, kDurable, kApplied, kFlush, kCarry, kBegin, kDrop };
-    std::vector<GroupId> lagging(const Server& server) const; // those that have not applied `held_`
     bool worthIt(const Server& server) const;
 
     u64 segmentBytes_;
@@ -49,7 +48,7 @@ private:
     u64 upTo_ = 0; // the write that all of closed_ is durable with
     Monotonic since_;
     std::map<GroupId, Index> held_, applied_; // by closed_; in the rows that are flushed
-    std::vector<GroupId> due_;                // to be carried, from the back
+    std::vector<GroupId> due_;                // They have not applied `held_`, and are carried from the back.
 };
 
 } // namespace skua::raft

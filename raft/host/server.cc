@@ -13,15 +13,6 @@ namespace {
 // A turn ends when its answers are large. To learn their size, it runs the queued reads whenever one loop has so many.
 constexpr std::size_t kQueuedReads = 16;
 
-// Rows that cannot be read count as present.
-bool isEmpty(const store::Reader& rows, const std::string& prefix) {
-    bool empty = true;
-    rows.walk(prefix, wire::afterPrefix(prefix), [&](std::string_view, std::string_view) { return empty = false; });
-    empty = empty && !rows.failed();
-    rows.forgive();
-    return empty;
-}
-
 // Empties the list, and has the loops do the work of all that were in it.
 template <class Worker>
 void workOnLoops(GroupLoops& loops, std::vector<Worker*>& list, Moment now, Effects& out) {
@@ -228,10 +219,7 @@ void Server::flush(Moment now, Effects& out, u64 most_writes) {
         out.write = write;
         busyAt_ = now.monotonic;
     }
-    const auto offer = [this](GroupId group, const Member& to) {
-        Replica* g = find(group);
-        return g ? g->recovery().offerTo(to) : std::nullopt;
-    };
+    const auto offer = [this](GroupId group, const Member& to) { return groups_.at(group)->recovery().offerTo(to); };
     shared_.sender.offer(now, shared_.random, offer, shared_.frames);
     shared_.frames.take(shared_.self, now.wall, shared_.low, out.frames);
 }
@@ -245,8 +233,7 @@ void Server::tick(Moment now, Effects& out) {
     shared_.hosts.tick(now);
     for (auto& [_, g] : groups_) g->lookAtHost(now, out);
     beats_.tick(now.monotonic, beatNs(now.monotonic));
-    for (const RowsSender::Ended& ended : shared_.sender.giveUp(now.monotonic))
-        if (Replica* g = find(ended.group)) g->step(now, SnapshotEnded{ended.to}, out);
+    for (const auto& [group, to] : shared_.sender.giveUp(now.monotonic)) groups_.at(group)->step(now, SnapshotEnded{to}, out);
     const auto self = [this](GroupId group) {
         const Replica* g = find(group);
         return g && g->group() ? g->group()->self() : Member{};
@@ -336,7 +323,7 @@ void Server::snapshotMessage(Moment now, SnapshotMessage& m, Effects& out) {
 }
 
 void Server::rowsFlushed(Moment now, u64 number, Effects& out) {
-    for (const auto& [group, rows] : shared_.receiver.flushed(number)) find(group)->recovery().installed(now, rows, out);
+    for (const auto& [group, rows] : shared_.receiver.flushed(number)) groups_.at(group)->recovery().installed(now, rows, out);
 }
 
 // --- what others want to know -----------------------------------------------------------------------------------------

@@ -60,11 +60,8 @@ void RowsRecovery::freeIfLeft(Moment now, const Members& mapped, Index configura
     if (!leftAt_) leftAt_ = now.monotonic;
     if (now.monotonic.value < leftAt_->value + after_ns) return;
     leftAt_.reset();
-    bool any = false;
-    rows_.reader().scan(std::string(1, kFirstMachineRow), {}, [&](std::string_view, std::string_view) { return !(any = true); });
-    any = any || rows_.kv().failed();
-    rows_.kv().forgive();
-    if (!any || !succeeded(shared_.receiver.discard(id, rows_.applied()), out)) return;
+    if (isEmpty(rows_.kv(), prefixOf(id), std::string(1, kFirstMachineRow))) return;
+    if (!succeeded(shared_.receiver.discard(id, rows_.applied()), out)) return;
     log::info("frees the rows of a group that has left this server group={}", numberOf(id));
     out.freed.push_back(id);
     applier_.clear();

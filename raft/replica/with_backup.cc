@@ -39,7 +39,6 @@ public:
     void propose(std::string body) override { proposeAt({}, std::move(body)); }
     void proposeAt(Wall wall, std::string body) override {
         if (machine_.holds(now_) || !machine_.kept_.empty()) machine_.kept_.emplace_back(wall, std::move(body)); // in their order
-        else if (wall == Wall{}) leader_.propose(std::move(body));
         else leader_.proposeAt(wall, std::move(body));
     }
     void call(GroupId to, std::string body, u64 token) override { leader_.call(to, std::move(body), token); }
@@ -260,10 +259,7 @@ void BackedUp::stopped() {
 void BackedUp::lead(const store::Reader& rows, Time now, Leader& leader) {
     if (taken_.rows && now.age.value > taken_.read.value + backup::kUnreadNs) taken_ = {};
     if (holds(now)) return;
-    for (auto& [wall, body] : std::exchange(kept_, {})) {
-        if (wall == Wall{}) leader.propose(std::move(body));
-        else leader.proposeAt(wall, std::move(body));
-    }
+    for (auto& [wall, body] : std::exchange(kept_, {})) leader.proposeAt(wall, std::move(body));
     Gate gate(*this, now, leader);
     if (std::exchange(begins_, false)) {
         restoring_ = false;

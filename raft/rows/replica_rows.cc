@@ -14,6 +14,14 @@ std::string prefixOf(GroupId group) {
     return prefix;
 }
 
+bool isEmpty(const store::Kv& kv, const std::string& prefix, const std::string& from) {
+    bool empty = true;
+    kv.walk(prefix + from, wire::afterPrefix(prefix), [&](std::string_view, std::string_view) { return empty = false; });
+    empty = empty && !kv.failed();
+    kv.forgive();
+    return empty;
+}
+
 ReplicaRows::ReplicaRows(store::Kv& kv, GroupId group, std::unique_ptr<StateMachine> machine)
     : kv_(kv), machine_(std::move(machine)), reader_(kv, prefixOf(group)) {
     if (auto applied = AppliedRow::get(reader_, {})) applied_ = *applied;

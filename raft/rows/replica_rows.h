@@ -15,6 +15,8 @@ namespace skua::raft {
 
 // Begins every key of the group's rows.
 std::string prefixOf(GroupId group);
+// Whether no key with this prefix exists from `prefix + from` on. Rows that cannot be read count as present.
+bool isEmpty(const store::Kv& kv, const std::string& prefix, const std::string& from = {});
 // The keys of AppliedRow and InstallingRow, behind that prefix.
 inline const std::string kAppliedKey(1, '\x01'), kInstallingKey(1, '\x05');
 

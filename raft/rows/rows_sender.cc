@@ -79,8 +79,8 @@ RowsSender::Stream RowsSender::asked(Moment now, const SnapshotMessage& m, const
     return Stream::kGoesOn;
 }
 
-std::vector<RowsSender::Ended> RowsSender::giveUp(Monotonic now) {
-    std::vector<Ended> ended;
+std::vector<RowsSender::Target> RowsSender::giveUp(Monotonic now) {
+    std::vector<Target> ended;
     std::erase_if(sending_, [&](const auto& one) {
         const Sending& s = one.second;
         const bool dead = now.value >= (s.heard.value != 0 ? s.heard.value + kSnapshotDeadNs : s.begun.value + kOfferDeadNs);

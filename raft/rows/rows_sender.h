@@ -42,12 +42,9 @@ public:
     };
     Stream asked(Moment now, const SnapshotMessage& message, const AskRows& ask, Frames& frames);
 
-    struct Ended {
-        GroupId group;
-        Member to;
-    };
+    using Target = std::pair<GroupId, Member>;
     // Streams whose member has not been heard for long end.
-    std::vector<Ended> giveUp(Monotonic now);
+    std::vector<Target> giveUp(Monotonic now);
     // Nothing of this group is sent any more; returns the members that were to get it.
     std::vector<Member> drop(GroupId group);
 
@@ -66,7 +63,7 @@ private:
     GroupLoops& loops_;
     const std::size_t partBytes_;
     std::map<u64, Sending> sending_; // by number
-    std::deque<std::pair<GroupId, Member>> wanted_;
+    std::deque<Target> wanted_;
 };
 
 } // namespace skua::raft
