@@ -66,7 +66,6 @@ Task<> lane(Run& run, const Pattern& pattern, u64 number, Latencies& latencies) 
         const u64 now = run.ring.now().value;
         latencies.ns.push_back(now - std::exchange(began, now));
     }
-    co_return Ok{};
 }
 
 Task<Result<Measured>> pass(Run& run, Pattern pattern) {

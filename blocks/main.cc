@@ -56,7 +56,6 @@ Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& se
     co_await server.stop();
     co_await service.leave(kStopPatienceNs);
     ring.stop();
-    co_return Ok{};
 }
 
 Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service, const net::Server& server) {

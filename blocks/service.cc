@@ -81,7 +81,7 @@ Task<Result<>> Service::changeFormat(Served& disk, DiskFormat format) {
 Task<> Service::stop() {
     stopping_ = true;
     for (std::size_t i = 0; i < disks_.size(); i++) tasks_.spawn(stopDisk(*disks_[i]));
-    co_return co_await tasks_.all();
+    co_await tasks_.all();
 }
 
 Task<> Service::stopDisk(Served& disk) {
@@ -89,7 +89,7 @@ Task<> Service::stopDisk(Served& disk) {
     for (u32 i = 0; i < kMaxRebuildsOfDisk; i++) { // those under way end with their next piece
         co_await disk.rebuilds.acquire();
     }
-    co_return co_await disk.store->stop();
+    co_await disk.store->stop();
 }
 
 Task<> Service::leave(u64 limit_ns) {
@@ -102,7 +102,6 @@ Task<> Service::leave(u64 limit_ns) {
         (void)co_await one;
     }
     for (const Served* disk : closing_) log::error("disk not closed, because it does not respond dir={}", disk->disk.dir());
-    co_return Ok{};
 }
 
 Task<> Service::closeDisk(Served& disk) {
@@ -112,7 +111,6 @@ Task<> Service::closeDisk(Served& disk) {
     disk.disk.unlock();
     std::erase(closing_, &disk);
     closed_.pulse();
-    co_return Ok{};
 }
 
 Result<Served*> Service::diskOf(BlockServiceId service) const {
@@ -213,11 +211,11 @@ Task<> Service::serve(Served* disk, R request, net::Peer peer, Buffer payload, n
     std::list<Served::Unanswered>::iterator listed;
     if (disk) {
         const Served::Unanswered mine{&reply, accessOf<R>()};
-        if (refuseIfStalled(*disk, mine)) co_return Ok{};
+        if (refuseIfStalled(*disk, mine)) co_return;
         if ((bytes > 0 && disk->held_bytes + bytes > kMaxHeldBytes / disks_.size()) ||
             (mine.needs && disk->unanswered.size() >= kMaxHeldRequests / disks_.size())) {
             reply.fail(Error(Code::Busy, "too many requests wait for this disk"));
-            co_return Ok{};
+            co_return;
         }
         disk->held_bytes += bytes;
         listed = disk->unanswered.insert(disk->unanswered.end(), mine);
@@ -244,7 +242,6 @@ Task<> Service::serve(Served* disk, R request, net::Peer peer, Buffer payload, n
             log::debug("refused request={} peer={} error=\"{}\"", R::kName, call.peer.name, answer.error().message());
         reply.fail(answer.error());
     }
-    co_return Ok{};
 }
 
 } // namespace skua::blocks

@@ -18,7 +18,6 @@ Task<> readSource(net::Transport& transport, Source& source, ReadKey key, u32 of
                    firstBadPage(source.from.id, offset / kPage, answer->payload.data(), reply.sums) == reply.sums.size();
     source.failed = !source.right;
     if (source.right) source.bytes = std::move(answer->payload);
-    co_return Ok{};
 }
 
 } // namespace skua::blocks

@@ -14,7 +14,6 @@ Task<> reportBadBlock(Metadata& metadata, BlockServiceId service, BlockId block)
     if (often.allow())
         log::warn("bad block reported service={} content={} told={}{}", service.value, block.content.value, told.has_value(),
                   often.skipped());
-    co_return Ok{};
 }
 
 constexpr std::size_t kRememberedMost = 64u << 10; // blocks of one content; more are left to the sweep
@@ -33,7 +32,6 @@ Task<> abandonAll(Metadata& metadata, std::vector<BlockRef> blocks, std::shared_
         if (!told) break; // swept when the reservation has ended
     }
     done->set();
-    co_return Ok{};
 }
 
 } // namespace
@@ -82,7 +80,6 @@ Task<> Client::stopped() {
     (void)co_await metadata.stopped();
     (void)co_await cluster.stopped();
     (void)co_await services.background().all();
-    co_return Ok{};
 }
 
 void Client::wrote(const NewId& id, const BlockRef& block) {
@@ -103,16 +100,15 @@ void Client::committed(const NewId& id) {
 }
 
 Task<> Client::giveUp(NewId id) {
-    if (!id.written) co_return Ok{};
+    if (!id.written) co_return;
     id.written->given_up = true;
     std::vector<BlockRef> all = std::move(id.written->blocks);
     id.written->blocks.clear();
-    if (all.empty()) co_return Ok{};
+    if (all.empty()) co_return;
     auto done = std::make_shared<Event>();
     services.background().spawn(abandonAll(metadata, std::move(all), done));
     auto waiting = done->wait(clock, kGiveUpFor);
     (void)co_await waiting;
-    co_return Ok{};
 }
 
 Buffer Client::blockBuffer(std::size_t size) {

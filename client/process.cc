@@ -70,7 +70,6 @@ Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
         if (look.refused && look.why.contains(why.substr(address.size(), kMaxWhy / 2))) continue; // All refuse for one reason.
         look.why += (look.why.empty() ? "" : "; ") + why.substr(0, kMaxWhy);
     }
-    co_return Ok{};
 }
 
 Error noMap(const Given& given, const Look& look) {
@@ -191,7 +190,6 @@ Task<> Process::readAgain() {
     co_await job;
     reading_ = false;
     client_->cluster.setRegistry(registry);
-    co_return Ok{};
 }
 
 Process::~Process() {

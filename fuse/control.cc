@@ -55,7 +55,6 @@ Task<> Control::serve() {
     }
     if (polled >= 0) ::close(polled);
     co_await answering_.all();
-    co_return Ok{};
 }
 
 void Control::acceptAll() {
@@ -95,7 +94,6 @@ Task<> Control::answer(int fd) {
     }
     connections_.erase(fd);
     ::close(fd);
-    co_return Ok{};
 }
 
 void Control::stopListening() {

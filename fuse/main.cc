@@ -167,7 +167,6 @@ Task<> watchWaiting(Life& life) {
         auto next = life.told.wait(life.ring, kLookEvery);
         told = co_await next;
     }
-    co_return Ok{};
 }
 
 Task<> tellWatchers(Life& life) {
@@ -176,7 +175,6 @@ Task<> tellWatchers(Life& life) {
         auto next = life.told.wait(life.ring, net::kObserveNs);
         told = co_await next;
     }
-    co_return Ok{};
 }
 
 Task<> awaitSignal(Life& life) {
@@ -184,7 +182,6 @@ Task<> awaitSignal(Life& life) {
     std::signal(SIGTERM, SIG_IGN); // a shutdown sends several, and none may cut the commits short
     if (which > 0) log::info("leaving signal={}", which);
     life.told.set();
-    co_return Ok{};
 }
 
 Task<> awaitEnd(Life& life) {
@@ -194,7 +191,6 @@ Task<> awaitEnd(Life& life) {
     life.mount.session = nullptr;
     life.control.stopListening();
     life.told.set();
-    co_return Ok{};
 }
 
 // True: all that there was is committed, or was refused. False: a server is away for longer than that.
@@ -259,7 +255,7 @@ Task<> live(Life& life) {
         life.signals.dismiss();
         sayHowItEnded(life);
         (void)co_await all.all();
-        co_return Ok{};
+        co_return;
     }
     // A request still waits for a server.
     life.guard.abortConnection();

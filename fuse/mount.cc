@@ -25,7 +25,6 @@ fuse_entry_param Mount::entryOf(Node& node) {
 
 Task<> Mount::dropPagesOf(u64 ino) {
     if (notifier) (void)co_await notifier->dropPages(ino);
-    co_return Ok{};
 }
 
 void Mount::changesDiscarded(const NodePtr& node) {

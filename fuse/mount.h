@@ -78,7 +78,6 @@ Task<> answerWith(Request request, Task<Result<>> (*handler)(Mount&, Request&, P
     const Result<> done = co_await std::move(task);
     if (done) request.ok();
     else request.fail(done.error());
-    co_return Ok{};
 }
 
 // Runs the handler of a request at once, up to its first wait. Unless the handler has answered, its result is the answer.

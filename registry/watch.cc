@@ -35,7 +35,7 @@ Task<Result<typename R::Reply>> askOne(net::Pool& pool, net::Address to, net::Ki
 Task<> askBlocks(Asked& all, ServerRow server) {
     const blocks::Info request;
     const auto info = co_await askOne(all.pool, server.address, net::Kind::kBlocks, request);
-    if (!info) co_return Ok{};
+    if (!info) co_return;
     for (const blocks::DiskInfo& disk : info->disks) all.seen.infos[disk.service.value] = disk;
     const blocks::Troubles troubles;
     const auto told = co_await askOne(all.pool, server.address, net::Kind::kBlocks, troubles);
@@ -44,19 +44,17 @@ Task<> askBlocks(Asked& all, ServerRow server) {
     const blocks::GetPaces measured;
     const auto paces = co_await askOne(all.pool, server.address, net::Kind::kBlocks, measured);
     if (paces) all.seen.paces[server.name] = *paces;
-    co_return Ok{};
 }
 
 Task<> askHost(Asked& all, ServerRow server) {
     const raft::HostStatus request;
     const auto status = co_await askOne(all.pool, server.address, net::Kind::kHost, request);
-    if (!status) co_return Ok{};
+    if (!status) co_return;
     if (server.role == ServerRole::kShard) all.seen.operations[server.id.value] = status->requests.admitted;
     const raft::HostTroubles troubles;
     const auto told = co_await askOne(all.pool, server.address, net::Kind::kHost, troubles);
     if (told)
         for (const std::string& text : told->troubles) all.seen.troubles.emplace_back(server.name, text);
-    co_return Ok{};
 }
 
 Task<> askShard(Asked& all, ShardId shard) {
@@ -66,7 +64,7 @@ Task<> askShard(Asked& all, ShardId shard) {
     RepairWork& sum = all.seen.repair;
     if (!reply || reply->referred.size() != sum.referred.size()) {
         sum.known = sum.complete = false;
-        co_return Ok{};
+        co_return;
     }
     sum.spans += reply->spans;
     sum.blocked += reply->blocked;
@@ -75,7 +73,6 @@ Task<> askShard(Asked& all, ShardId shard) {
     sum.bytes_per_s += reply->bytes_per_s;
     sum.complete = sum.complete && reply->complete;
     for (std::size_t i = 0; i < sum.referred.size(); i++) sum.referred[i] |= reply->referred[i];
-    co_return Ok{};
 }
 
 std::map<std::string, u64> secondsLeft(const net::KeyList& list, Wall now) {

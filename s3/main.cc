@@ -103,7 +103,6 @@ public:
         process_.client().stop();
         co_await tasks.all();
         log::info("stopped signal={}", signal);
-        co_return Ok{};
     }
 
 private:
@@ -111,7 +110,6 @@ private:
         co_await workers_[n]->stop();
         workers_[n].reset();
         ended_++;
-        co_return Ok{};
     }
 
     Task<> accept() {
@@ -136,7 +134,6 @@ private:
                 loops_.post([this, n, fd, address = from.text().text](Ring&) { workers_[n]->adopt(fd, address); }, n);
             }
         }
-        co_return Ok{};
     }
 
     Task<> observe() {
@@ -149,7 +146,6 @@ private:
             auto due = stopping_.wait(ring_, kSecond);
             (void)co_await due;
         }
-        co_return Ok{};
     }
 
     Ring& ring_;

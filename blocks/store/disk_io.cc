@@ -95,7 +95,6 @@ Task<> DiskIo::close(std::function<void()> last) {
     }
     auto job = offload_.run(std::move(last));
     co_await job;
-    co_return Ok{};
 }
 
 u64 DiskIo::waitedNs(Access access) const {

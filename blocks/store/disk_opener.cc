@@ -57,7 +57,7 @@ Task<> DiskOpener::keepTrying(std::size_t number, std::string dir) {
         if (made.disk) {
             service_.setTrouble(dir, {});
             service_.add(std::move(made.disk));
-            co_return Ok{};
+            co_return;
         }
         if (first) {
             failed_++;
@@ -67,9 +67,9 @@ Task<> DiskOpener::keepTrying(std::size_t number, std::string dir) {
         const std::string why = made.error.detail.empty() ? made.error.message() : made.error.detail;
         if (why != std::exchange(said, why)) log::error("disk not opened dir={} error=\"{}\"", dir, why);
         service_.setTrouble(dir, fmt::format("The disk {} could not be opened, so its blocks are missing: {}", dir, why));
-        if (!made.again) co_return Ok{};
+        if (!made.again) co_return;
         co_await sleepFor(ring_, kTryAgainNs);
-        if (service_.stopping()) co_return Ok{};
+        if (service_.stopping()) co_return;
     }
 }
 

@@ -68,7 +68,6 @@ Task<> Health::lookAtDisk() {
     mounted_ = mounted;
     if (reads) answered_ = ring_.now();
     looking_ = false;
-    co_return Ok{};
 }
 
 void Health::noteTrouble(const char* what, const Error& error) {

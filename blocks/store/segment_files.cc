@@ -301,7 +301,6 @@ Task<> SegmentFiles::remove(u32 segment) {
     const auto gone = co_await std::move(job);
     health_.noteFileSystemFree(available);
     if (!gone) log::warn("segment not removed dir={} error=\"{}\"", dir_, gone.error().message());
-    co_return Ok{};
 }
 
 } // namespace skua::blocks

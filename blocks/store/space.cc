@@ -217,7 +217,7 @@ Task<> Space::returnSpareSpace() {
     for (bool trimmed = false;;) {
         const u64 pause = trimmed && !busyNow() ? kIdleCheckNs : kSecond;
         co_await rest(pause);
-        if (stopping_.isSet()) co_return Ok{};
+        if (stopping_.isSet()) co_return;
         trimmed = false;
         if (!busyNow()) demand_ = {};
         // With a notice, the index may be an older copy that does not know all blocks.
@@ -238,7 +238,7 @@ Task<> Space::compactSmallBlocks() {
     for (u64 took = 0;;) {
         const u64 pause = std::max(options_.compact_ns, kPauseTimes * std::exchange(took, 0));
         co_await rest(pause);
-        if (stopping_.isSet()) co_return Ok{};
+        if (stopping_.isSet()) co_return;
         const u64 erased = erasedSmallBytes_, began = ring_.now().value;
         if (health_.readOnly() || erased <= catalog_.smallBytes() / kErasedShare ||
             health_.fileSystemFree() < catalog_.smallBytes() + kLeastFileSystemFree / 2)

@@ -47,7 +47,7 @@ Task<> Store::maintain() {
     for (;;) {
         auto rest = context_.stopping.wait(context_.ring, kSecond);
         (void)co_await rest;
-        if (context_.stopping.isSet()) co_return Ok{};
+        if (context_.stopping.isSet()) co_return;
         health_.tick();
         writer_.dropAbandoned();
     }
@@ -59,7 +59,7 @@ Task<> Store::stop() {
     writer_.dropAbandoned();
     co_await context_.tasks.all();
     (void)co_await index_.checkpoint(); // it only saves the next start a replay
-    co_return co_await context_.tasks.all();
+    co_await context_.tasks.all();
 }
 
 Task<> Store::close() {

@@ -66,7 +66,6 @@ Task<> Adopter::offer(Clock& clock, Cluster& cluster, Store& store, BlockService
     const u64 now = clock.now().value;
     const u64 pause = std::max(10 * (now - started.value), (now - begun_.value) / 8);
     next_ = {now + std::clamp(pause, kShortestOfferPause, kLongestOfferPause)};
-    co_return Ok{};
 }
 
 Task<Result<std::vector<BlockId>>> Adopter::offerSome(net::GroupCaller& caller, Store& store, shard::OfferBlocks offer) {

@@ -13,7 +13,6 @@ Task<> Background::turn() {
         co_await nap;
     }
     if (running_++ == 0) began_ = clock_.now();
-    co_return Ok{};
 }
 
 void Background::done() {

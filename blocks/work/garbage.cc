@@ -27,19 +27,17 @@ Task<> GarbageFinder::find() {
         const u64 left = leftOf(garbageRound(options_, map_.local, shards.size(), kAskGapNs), started);
         co_await rest(left);
     }
-    co_return Ok{};
 }
 
 Task<> GarbageFinder::findIn(ShardId shard) {
     shard::FindGarbage ask;
     for (const GarbageWorker& worker : workers_)
         if (worker.disk() != BlockServiceId{}) ask.disks.push_back(worker.disk());
-    if (ask.disks.empty()) co_return Ok{};
+    if (ask.disks.empty()) co_return;
     const auto found = co_await shards_.query(groupOf(shard), std::move(ask));
-    if (!found) co_return Ok{};
+    if (!found) co_return;
     for (GarbageWorker& worker : workers_)
         if (std::ranges::count(found->disks, worker.disk()) > 0) worker.found(shard);
-    co_return Ok{};
 }
 
 void GarbageWorker::found(ShardId shard) {
@@ -61,7 +59,6 @@ Task<> GarbageWorker::collectGarbage() {
         auto pause = found_.wait(ring_, leftOf(garbageRound(options_, map_.local, map_.shards, kAskGapNs), started));
         (void)co_await pause;
     }
-    co_return Ok{};
 }
 
 Task<bool> GarbageWorker::garbageOf(ShardId shard) {

@@ -31,7 +31,6 @@ Task<> HeartbeatWorker::beat() {
         }
         co_await rest(kBeat);
     }
-    co_return Ok{};
 }
 
 Task<Result<>> HeartbeatWorker::registerServer() {
@@ -61,7 +60,7 @@ Task<> HeartbeatWorker::registerDisks() {
         Served& disk = *service_.disks()[i];
         if (!disk.registered && !disk.changing && disk.register_at <= ring_.now()) co_await registerDisk(disk);
     }
-    co_return co_await awaitFormats();
+    co_await awaitFormats();
 }
 
 // Lets the next message to the registry say what the disks are writing now, unless they are slow.
@@ -72,7 +71,6 @@ Task<> HeartbeatWorker::awaitFormats() {
         auto one = formatWritten_.wait(ring_, until - now);
         (void)co_await one;
     }
-    co_return Ok{};
 }
 
 Task<> HeartbeatWorker::unsettle(Served& disk, Incarnation incarnation) {
@@ -81,7 +79,6 @@ Task<> HeartbeatWorker::unsettle(Served& disk, Incarnation incarnation) {
     disk.unsettling = false;
     if (done) disk.unsettled = incarnation;
     else log::warn("blocks not asked about again dir={} error=\"{}\"", disk.disk.dir(), done.error().message());
-    co_return Ok{};
 }
 
 Task<> HeartbeatWorker::registerDisk(Served& disk) {
@@ -96,19 +93,18 @@ Task<> HeartbeatWorker::registerDisk(Served& disk) {
     const bool anew = told && info.service.value != 0 && told->incarnation != info.incarnation;
     if (anew && !disk.store->index().lostRows() && disk.unsettled != told->incarnation) { // heartbeats go on meanwhile
         if (!disk.unsettling) ring_.spawn(unsettle(disk, told->incarnation));
-        co_return Ok{};
+        co_return;
     }
     if (!told) {
         if (!passing(told.code())) disk.register_at = Monotonic{ring_.now().value + kMinute};
         noteRegistration(disk, told.error());
-        co_return Ok{};
+        co_return;
     }
     disk.state = told->state;
     DiskFormat format = disk.disk.info();
     format.service = told->id;
     format.incarnation = told->incarnation;
     ring_.spawn(keepIdentity(disk, format));
-    co_return Ok{};
 }
 
 // A number given once is durable before anything is written under it.
@@ -125,7 +121,6 @@ Task<> HeartbeatWorker::keepIdentity(Served& disk, DiskFormat format) {
         for (std::size_t i = 0; i < service_.disks().size(); i++)
             if (service_.disks()[i].get() == &disk) ring_.spawn(scrubs_[i].reportMissing());
     if (registration == incarnation_) noteRegistration(disk, kept); // else the server has registered again, and so will the disk
-    co_return Ok{};
 }
 
 void HeartbeatWorker::noteRegistration(Served& disk, const Result<>& result) {
@@ -190,7 +185,7 @@ Task<> HeartbeatWorker::announce() {
     // An error: the registry's leader runs release 2, which does not know this.
     const auto told = co_await registry_.query(kRegistryGroup, self);
     announceAt_ = Monotonic{ring_.now().value + kAnnounce};
-    if (!told) co_return Ok{};
+    if (!told) co_return;
     if (told->ready < kLevel) announceAt_ = Monotonic{}; // with the next heartbeat: others may wait for us
     for (const auto& disk : service_.disks())
         if (disk->disk.info().version < told->level && !disk->changing) ring_.spawn(raiseFormat(*disk, told->level));
@@ -198,7 +193,6 @@ Task<> HeartbeatWorker::announce() {
     const auto follows = [&](const auto& disk) { return disk->disk.info().version >= told->level; };
     const bool has_news = self.format < told->level && told->level <= kLevel && std::ranges::all_of(service_.disks(), follows);
     if (has_news) co_await announce();
-    co_return Ok{};
 }
 
 Task<> HeartbeatWorker::raiseFormat(Served& disk, u32 level) {
@@ -208,15 +202,14 @@ Task<> HeartbeatWorker::raiseFormat(Served& disk, u32 level) {
     formatWritten_.pulse();
     if (raised) log::info("disk dir={} format={}", disk.disk.dir(), level);
     else log::error("disk cannot follow the cluster's level dir={} error=\"{}\"", disk.disk.dir(), raised.error().message());
-    co_return Ok{};
 }
 
 Task<> HeartbeatWorker::fetchMap() {
     auto map = co_await cluster_.newerMap();
-    if (!map || map->shards == 0) co_return Ok{};
+    if (!map || map->shards == 0) co_return;
     if (map_.shards != 0 && (map->cluster != map_.cluster || map->shards < map_.shards)) {
         log::error("map refused: it is of another cluster, or has fewer shards number={}", map->version.number);
-        co_return Ok{};
+        co_return;
     }
     const auto leaves = [](const registry::DiskRow& disk) {
         return disk.state == registry::DiskState::kDead || disk.state == registry::DiskState::kDraining;
@@ -227,7 +220,6 @@ Task<> HeartbeatWorker::fetchMap() {
         for (const auto& disk : service_.disks()) disk->register_at = Monotonic{};
     cluster_.setMap(std::move(*map));
     look(map_);
-    co_return Ok{};
 }
 
 // What the map says of our own disks.

@@ -30,7 +30,6 @@ Task<> KeyCopies::write(Served& disk) {
         if (!written && often.allow()) log::warn("the list of keys is not kept why=\"{}\"", written.error().message());
     }
     writing_.erase(&disk);
-    co_return Ok{};
 }
 
 Result<net::KeyList> readKeyCopy(const std::string& disk) {

@@ -22,7 +22,7 @@ auto* fillOf(Fills& fills, BlockServiceId disk) {
 Task<> RebalanceWorker::lookAtFills() {
     fillsAt_ = Monotonic{ring_.now().value + (map_.local ? kLocalLookNs : kLookNs)};
     const bool told = co_await cluster_.askHints();
-    if (!told) co_return Ok{};
+    if (!told) co_return;
     std::vector<Fill> fills; // in the order of the ids
     for (const registry::DiskHint& hint : cluster_.hints())
         if (const auto* row = registry::rowWithId(map_.disks, hint.id);
@@ -30,7 +30,7 @@ Task<> RebalanceWorker::lookAtFills() {
             fills.push_back({row->id, hint.used, row->capacity, row->disk_class});
     for (const auto& disk : service_.disks()) // the registry knows only what it was a second ago
         if (Fill* fill = fillOf(fills, disk->disk.info().service)) fill->used = service_.infoOf(*disk).used;
-    if (!want(fills)) co_return Ok{};
+    if (!want(fills)) co_return;
     shard::GetMoves about; // what has moved away: it is still there for a while
     for (ShardId id{0}; mayAsk(id); id.value++) {
         const auto moves = co_await shards_.query(groupOf(id), about);
@@ -39,7 +39,6 @@ Task<> RebalanceWorker::lookAtFills() {
             if (Fill* fill = fillOf(fills, rest.service)) fill->used -= std::min(fill->used, rest.bytes);
     }
     (void)want(fills);
-    co_return Ok{};
 }
 
 // True: one of our disks wants blocks.

@@ -46,7 +46,6 @@ Task<> RepairWorker::repair(RebalanceWorker& rebalancer) {
         workIsLikely_.reset();
         if (likely) eager = kAskGapNs;
     }
-    co_return Ok{};
 }
 
 std::vector<shard::RepairTaker> RepairWorker::takers() {
@@ -102,7 +101,6 @@ Task<> RepairWorker::repairOne(Repairing& r, shard::Repair task) {
         r.next = Monotonic{std::max(r.next.value, began) + length * kSecond / options_.repair_bytes_per_s};
     r.running--;
     repaired_.pulse();
-    co_return Ok{};
 }
 
 // An id that nobody else gives: counted under a reservation of this process.

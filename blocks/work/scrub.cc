@@ -13,7 +13,7 @@ Task<> ScrubWorker::beginScrub() {
     (void)co_await std::move(job);
     state_ = state;
     ring_.spawn(lookForMissing());
-    co_return co_await scrub();
+    co_await scrub();
 }
 
 // Each disk is read once in scrub_ns, one block at a time, at an even pace. It continues where it was before a restart.
@@ -43,7 +43,6 @@ Task<> ScrubWorker::scrub() {
         const u64 pause = next > now ? next - now : 0;
         co_await rest(std::max(pause, 10 * kMillisecond));
     }
-    co_return Ok{};
 }
 
 // Between two blocks of a disk. Some of the time is kept for restarts and busy days.
@@ -54,23 +53,22 @@ u64 ScrubWorker::paceOf() const {
 
 Task<> ScrubWorker::scrubNext() {
     const auto part = co_await disk_.store->index().list(state_.read, 1);
-    if (!part) co_return Ok{};
+    if (!part) co_return;
     state_.read = part->empty() ? BlockId{} : part->front().id;
-    if (part->empty()) co_return Ok{};
+    if (part->empty()) co_return;
     const BlockId id = part->front().id;
     co_await disk_.background.turn();
     const auto good = co_await disk_.store->reader().verify(id);
     disk_.background.done();
-    if (!good || *good || !usable(disk_)) co_return Ok{};
+    if (!good || *good || !usable(disk_)) co_return;
     std::vector<BlockId> one{id};
     (void)co_await reportBad(disk_.disk.info().service, std::move(one));
-    co_return Ok{};
 }
 
 // The shards hear of all blocks that are marked bad, thousands at a time: these are repaired at once.
 Task<> ScrubWorker::reportMarked() {
     std::erase_if(marked_, [&](const auto& one) { return !disk_.store->catalog().bad().contains(one.first); });
-    if (!usable(disk_) || map_.shards == 0) co_return Ok{};
+    if (!usable(disk_) || map_.shards == 0) co_return;
     Batches by_shard;
     for (const BlockId& id : disk_.store->catalog().bad())
         if (!marked_[id].told) addTo(by_shard, id, kMaxIdsPerMessage);
@@ -81,7 +79,6 @@ Task<> ScrubWorker::reportMarked() {
             if (!told) break; // again at the next look
             for (const BlockId& id : some) marked_[id].told = true;
         }
-    co_return Ok{};
 }
 
 // A block that is marked bad may have become readable. One of those whose turn it is; each less and less often, since a disk may
@@ -89,13 +86,12 @@ Task<> ScrubWorker::reportMarked() {
 Task<> ScrubWorker::recheck() {
     const Monotonic now = ring_.now();
     const auto due = std::ranges::find_if(marked_, [&](const auto& one) { return one.second.at <= now; });
-    if (due == marked_.end()) co_return Ok{};
+    if (due == marked_.end()) co_return;
     const BlockId id = due->first;
     (void)co_await disk_.store->reader().verify(id);
     Again& again = marked_[id];
     again.wait_ns = std::clamp(2 * again.wait_ns, options_.recheck_ns, kDay);
     again.at = Monotonic{ring_.now().value + again.wait_ns};
-    co_return Ok{};
 }
 
 Task<Result<>> ScrubWorker::reportBad(BlockServiceId service, std::vector<BlockId> blocks) {
@@ -132,7 +128,6 @@ Task<> ScrubWorker::lookForMissing() {
         const u64 pause = std::min(service_.disks().size() * kMinute, options_.scrub_ns / 5 * 4 / asks);
         co_await rest(std::max(pause, 10 * kMillisecond));
     }
-    co_return Ok{};
 }
 
 // All that a disk misses, at once.
@@ -147,7 +142,6 @@ Task<> ScrubWorker::reportMissing() {
             if (!told) co_await rest(kSecond);
         }
     }
-    co_return Ok{};
 }
 
 // Of the next contents that a shard has on this disk. True: there are no more. An error passes: the same again.
@@ -171,7 +165,6 @@ Task<> ScrubWorker::queueUnchecked(ContentId content, const std::vector<SpanReco
         unchecked_.emplace_back(content, span);
         if (unchecked_.size() == 1) ring_.spawn(checkUnchecked());
     }
-    co_return Ok{};
 }
 
 // A span that cannot be checked now gets its turn in the next pass.
@@ -185,7 +178,6 @@ Task<> ScrubWorker::checkUnchecked() {
                       checked.error().message());
         co_await rest(paceOf());
     }
-    co_return Ok{};
 }
 
 Task<Result<>> ScrubWorker::reportMissingOf(ContentId content, bool with_parity) {

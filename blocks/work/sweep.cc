@@ -38,13 +38,12 @@ Task<> SweepWorker::sweep() {
             for (auto& some : batches) co_await ask(id, std::move(some));
         }
     }
-    co_return Ok{};
 }
 
 Task<> SweepWorker::ask(ShardId shard, std::vector<BlockId> blocks) {
     shard::Fate request{.service = disk_.disk.info().service, .blocks = blocks};
     const auto reply = co_await shards_.query(groupOf(shard), std::move(request));
-    if (!reply || reply->fates.size() != blocks.size()) co_return Ok{};
+    if (!reply || reply->fates.size() != blocks.size()) co_return;
     std::vector<BlockId> referenced, dead;
     for (std::size_t i = 0; i < blocks.size(); i++) {
         if (reply->fates[i] == shard::FateOf::kReferenced) referenced.push_back(blocks[i]);
@@ -53,10 +52,9 @@ Task<> SweepWorker::ask(ShardId shard, std::vector<BlockId> blocks) {
     (void)co_await disk_.store->unsettled().settle(std::move(referenced));
     std::erase_if(dead, [&](const BlockId& id) { return disk_.adopter.holds(id, ring_.now()); });
     auto over = co_await disk_.store->unsettled().unclaimed(std::move(dead), options_.unclaimed_ns);
-    if (!over || over->empty()) co_return Ok{};
+    if (!over || over->empty()) co_return;
     log::info("swept service={} shard={} blocks={}", disk_.disk.info().service.value, shard.value, over->size());
     (void)co_await disk_.store->erase(std::move(*over));
-    co_return Ok{};
 }
 
 } // namespace skua::blocks

@@ -82,7 +82,6 @@ protected:
     Task<> rest(u64 ns) {
         auto pause = stopping_.wait(ring_, ns);
         (void)co_await pause;
-        co_return Ok{};
     }
 
     Ring& ring_;

@@ -18,7 +18,6 @@ Task<> withPermit(Semaphore& permits, Task<Result<>> work, Result<>& outcome) {
         if (outcome) outcome = done;
     }
     permits.release();
-    co_return Ok{};
 }
 
 } // namespace

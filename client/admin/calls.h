@@ -87,7 +87,6 @@ private:
         permits_.release();
         const Result<> done = !reply ? explain_(group, reply.error()) : take ? take(*reply) : Ok{};
         if (outcome_) outcome_ = done;
-        co_return Ok{};
     }
 
     Client& client_;

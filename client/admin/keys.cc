@@ -29,7 +29,7 @@ Task<> askServerAboutKeys(Client& client, net::Transport& servers, registry::Ser
     for (Backoff pauses(kAskAgain, 200 * kMillisecond);;) {
         into.told = co_await askOnce(servers, row.address, ask);
         const bool runs = into.told.code() == Code::Busy || hintIfUp(client.cluster.serverHints(), row.id);
-        if (into.told || !runs || client.clock.now().value >= until) co_return Ok{};
+        if (into.told || !runs || client.clock.now().value >= until) co_return;
         co_await sleepFor(client.clock, pauses.next());
     }
 }

@@ -82,7 +82,6 @@ public:
         for (std::size_t n = 0; n < kWorkers && next_ < batch_.ranges.size(); n++) workers.spawn(work());
         co_await workers.all();
         for (auto& [_, opened] : files_) co_await close(opened); // if some ranges were left out
-        co_return Ok{};
     }
 
 private:
@@ -98,11 +97,10 @@ private:
             else if (range.file == 0) co_await readByPath(index);
             else co_await read(index, nullptr);
         }
-        co_return Ok{};
     }
 
     // Call it before the next wait: all workers share the errno value that refuse() has left in the batch.
-    Ok note(std::size_t index, const std::string& path, const Result<>& done) {
+    void note(std::size_t index, const std::string& path, const Result<>& done) {
         if (done) return {};
         batch_.subject = path;
         auto [errnum, message] = batch_.describe(done.error());
@@ -127,15 +125,13 @@ private:
         (void)co_await ready;
         if (opened.result) co_await read(index, &opened);
         else note(index, path, opened.result);
-        if (--opened.ranges > 0) co_return Ok{};
+        if (--opened.ranges > 0) co_return;
         co_await close(opened);
         files_.erase(path);
-        co_return Ok{};
     }
 
     Task<> close(Opened& opened) {
         if (opened.file && opened.file->state() == vfs::File::State::kOpen) (void)co_await opened.file->close(batch_);
-        co_return Ok{};
     }
 
     // The batch resolves each directory only once.
@@ -163,31 +159,45 @@ private:
         Source source = opened ? Source(batch_, *opened, range.path) : Source(batch_, range.file);
         Result<> ready = source.acquire();
         if (ready && source.follows()) ready = co_await vfs_.attributes.refresh(source.file().node());
-        if (!ready) co_return note(index, source.path(), ready);
+        if (!ready) {
+            note(index, source.path(), ready);
+            co_return;
+        }
         const u64 end = static_cast<u64>(vfs_.attributes.statOf(*source.file().node()).st_size);
         source.release();
         const u64 back = u64{0} - static_cast<u64>(range.offset);
         const u64 from = range.offset < 0 ? end - std::min(end, back) : std::min(end, static_cast<u64>(range.offset));
         const u64 size = std::min(range.size, end - from);
-        if (size <= kLargeRange) co_return co_await readSteps(source, index, from, size);
+        if (size <= kLargeRange) {
+            co_await readSteps(source, index, from, size);
+            co_return;
+        }
         auto turn = large_.acquire();
         co_await turn;
         co_await readSteps(source, index, from, size);
         large_.release();
-        co_return Ok{};
     }
 
     Task<> readSteps(Source& source, std::size_t index, u64 from, u64 size) {
         u64 done = 0;
         for (bool more = true; more && !batch_.gone() && !batch_.ranges[index].unwanted;) {
-            if (const auto taken = source.acquire(); !taken) co_return note(index, source.path(), taken);
+            if (const auto taken = source.acquire(); !taken) {
+                note(index, source.path(), taken);
+                co_return;
+            }
             const u64 wanted = std::min(size - done, kLargeStep);
             Result<std::vector<Buffer>> pieces = std::vector<Buffer>();
             if (wanted > 0) pieces = co_await source.read(from + done, wanted);
-            if (!pieces) co_return note(index, source.path(), pieces.error());
+            if (!pieces) {
+                note(index, source.path(), pieces.error());
+                co_return;
+            }
             u64 got = 0;
             for (const Buffer& piece : *pieces) got += piece.size();
-            if (const auto same = source.checkUnchanged(got < wanted); !same) co_return note(index, source.path(), same);
+            if (const auto same = source.checkUnchanged(got < wanted); !same) {
+                note(index, source.path(), same);
+                co_return;
+            }
             Step step{index, size, done, forAnyThread(source.file(), std::move(*pieces))};
             source.release();
             co_await batch_.put(std::move(step), got);
@@ -195,7 +205,6 @@ private:
             more = got == wanted && done < size;
         }
         batch_.ranges[index].result = static_cast<i64>(done);
-        co_return Ok{};
     }
 
     Batch& batch_;
@@ -218,7 +227,6 @@ Task<> Batch::run(std::shared_ptr<Batch> batch) {
     (void)co_await batch->work();
     batch->waiting_.last = true;
     batch->filled_.pulse();
-    co_return Ok{};
 }
 
 Task<> Batch::put(Step step, u64 bytes) {
@@ -226,12 +234,11 @@ Task<> Batch::put(Step step, u64 bytes) {
         auto taken = emptied_.wait();
         (void)co_await taken;
     }
-    if (abandoned_) co_return Ok{};
+    if (abandoned_) co_return;
     // A piece occupies at least a page, however short it is.
     waitingBytes_ += std::max<u64>(bytes, kPage);
     waiting_.steps.push_back(std::move(step));
     if (waitingBytes_ >= kLeastPortion) filled_.pulse();
-    co_return Ok{};
 }
 
 Task<Result<Portion>> Batch::takePortion(Request& request, std::shared_ptr<Batch> batch, std::vector<std::size_t> unwanted) {

@@ -30,7 +30,6 @@ Result<std::unique_ptr<client::Process>> connect(client::ProcessOptions options)
 Task<> serveRequest(std::shared_ptr<Request> request) {
     const auto done = co_await request->work();
     request->finish(done);
-    co_return Ok{};
 }
 
 } // namespace

@@ -44,10 +44,9 @@ Task<Result<>> openDirectory(Request& request, std::string path, skua_file numbe
 Task<> lookUpEntry(vfs::Vfs& vfs, vfs::NodePtr dir, skua_entry& entry, Result<>& all) {
     const auto node = co_await vfs.names.lookup(dir, entry.name);
     if (!node && node.code() != Code::NotFound) all = node.error();
-    if (!node) co_return Ok{};
+    if (!node) co_return;
     entry.attributes = attributesOf(vfs, **node);
     vfs.nodes.forget((*node)->ino, 1);
-    co_return Ok{};
 }
 
 // `offset` moves behind the entries.

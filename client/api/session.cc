@@ -24,10 +24,7 @@ Task<Result<>> closeWhenUnused(std::shared_ptr<Handle> handle, vfs::Call call) {
     co_return co_await handle->file.close(call);
 }
 
-Task<> closeLater(std::shared_ptr<Handle> handle, vfs::Call call) {
-    (void)co_await closeWhenUnused(std::move(handle), call);
-    co_return Ok{};
-}
+Task<> closeLater(std::shared_ptr<Handle> handle, vfs::Call call) { (void)co_await closeWhenUnused(std::move(handle), call); }
 
 } // namespace
 

@@ -21,13 +21,12 @@ Task<> Progress::stop() {
     stop_.set();
     co_await tasks_.all();
     if (shown_) std::fprintf(stderr, "\r\033[K");
-    co_return Ok{};
 }
 
 Task<> Progress::during(Task<> work) {
     start();
     co_await std::move(work);
-    co_return co_await stop();
+    co_await stop();
 }
 
 Task<> Progress::show() {
@@ -38,7 +37,6 @@ Task<> Progress::show() {
         shown_ = true;
         line();
     }
-    co_return Ok{};
 }
 
 void Progress::line() const {

@@ -90,7 +90,6 @@ void Folds::edited(const shard::EditContent::Reply& reply, const Policy& policy)
 Task<> Folds::makeRoom(InodeId inode, Policy policy) {
     File file{.policy = std::move(policy), .idle_at = {}, .not_before = {}, .failures = 1}; // other folds may be under way
     (void)co_await foldSome(inode, file, false);
-    co_return Ok{};
 }
 
 void Folds::stop() {
@@ -170,7 +169,6 @@ Task<> Folds::run() {
         (void)co_await waiting;
     }
     running_ = false;
-    co_return Ok{};
 }
 
 } // namespace skua::client

@@ -113,7 +113,6 @@ struct FileReader::Chunk {
         } else if (error.code == Code::Ok) {
             error = got.error();
         }
-        co_return Ok{};
     }
     // The rows that have these bytes.
     void plan(const ReadKey& key, Monotonic until) {
@@ -193,7 +192,6 @@ Task<> FileReader::runChunk(std::shared_ptr<Chunk> chunk) {
     co_await chunk->read(chunk->parts.back());
     if (others.running() > 0) co_await others.all();
     chunk->done.set();
-    co_return Ok{};
 }
 
 // For a sequential reader, the choice is made once for each stretch.

@@ -85,7 +85,7 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
         answer = co_await services.ask(ref.service, request, Buffer(), kCallLimit, &transfer);
         if (answer) right = co_await isRight(*job, ref, *answer);
     }
-    if (job->over) co_return Ok{};
+    if (job->over) co_return;
     job->late &= ~bit;
     if (answer) {
         if (right) {
@@ -116,7 +116,6 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
         }
     }
     job->changed.pulse();
-    co_return Ok{};
 }
 
 void ask(const std::shared_ptr<RowJob>& job, u64 blocks) {

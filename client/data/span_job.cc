@@ -117,7 +117,6 @@ Task<> SpanJob::sealByCoder(std::shared_ptr<SpanJob> job, u32 block_offset, u32 
     job->sealing.erase(block_offset);
     if (!done && job->error.code == Code::Ok) job->error = done.error();
     job->encoded(block_offset, cell);
-    co_return Ok{};
 }
 
 // One stripe is whole: parity and sums. By the coder if there is one and it is worth it.

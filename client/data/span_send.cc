@@ -36,7 +36,6 @@ Task<> sendPiece(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attemp
         co_await job->client.services.ask(attempt->service, std::move(piece), std::move(payload), kCallLimit, &transfer);
     if (answer) transfer.moved += length;
     if (!answer && attempt->error.code == Code::Ok) attempt->error = answer.error();
-    co_return Ok{};
 }
 
 // OpenBlock, pieces as they become ready, FinishBlock.
@@ -130,7 +129,6 @@ Task<> runAttempt(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attem
         if (receipt.code() != Code::Stale) transfer.moved = 0;
     }
     job->changed.pulse();
-    co_return Ok{};
 }
 
 // Services in distinct domains, away from those of the span's other blocks.
@@ -191,7 +189,6 @@ bool takesNoBlocks(Code code) { return code == Code::ReadOnly || code == Code::S
 Task<> ping(Services& services, std::shared_ptr<Attempt> attempt) {
     const auto answer = co_await services.askInfo(attempt->service, kCallLimit);
     if (answer) attempt->arrived = services.clock().now();
-    co_return Ok{};
 }
 
 // A disk that would have the block clearly sooner than this slow attempt; 0: none. The other disks of the same server count only
@@ -278,7 +275,6 @@ Task<> makeAttempts(SpanJob& job, u32 index) {
     }
     if (block.won) block.took_ns = job.client.clock.now().value - job.completed_at.value;
     for (const auto& attempt : block.attempts) attempt->unwanted = !attempt->finished;
-    co_return Ok{};
 }
 
 Task<> driveBlock(std::shared_ptr<SpanJob> job, u32 index) {
@@ -291,7 +287,6 @@ Task<> driveBlock(std::shared_ptr<SpanJob> job, u32 index) {
     }
     block.settled = true;
     job->changed.pulse();
-    co_return Ok{};
 }
 
 // Too few blocks were taken: because of room, or because too few services answer?
@@ -356,7 +351,7 @@ Task<> sendBlocks(std::shared_ptr<SpanJob> job) {
         if (full) continue;
         co_await sleepFor(client.clock, 200 * kMillisecond);
     }
-    if (placed.size() < least) co_return Ok{};
+    if (placed.size() < least) co_return;
     for (u32 i = 0; i < all; i++) {
         BlockJob& block = job->blocks[wanting[i]];
         if (i < placed.size()) block.first = placed[i];
@@ -365,7 +360,6 @@ Task<> sendBlocks(std::shared_ptr<SpanJob> job) {
     TaskGroup drivers;
     for (u32 i = 0; i < placed.size(); i++) drivers.spawn(driveBlock(job, wanting[i]));
     (void)co_await drivers.all();
-    co_return Ok{};
 }
 
 u32 wholeOf(const SpanJob& job) {
@@ -437,7 +431,6 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
     job->finished = true;
     job->release();
     job->changed.pulse();
-    co_return Ok{};
 }
 
 } // namespace skua::client

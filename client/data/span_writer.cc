@@ -14,12 +14,11 @@ constexpr u64 kFilledAtOnce = 1u << 20; // then other tasks run
 
 // Takes the receipts as soon as the span is done, so that its owner can let go of the bytes. An error waits for the SpanQueue.
 Task<> takeReceipts(NewSpanPtr span) {
-    if (!span || !span->writer || span->filling() || !span->writer->done()) co_return Ok{};
+    if (!span || !span->writer || span->filling() || !span->writer->done()) co_return;
     auto made = co_await span->writer->finish(); // does not wait
-    if (!made) co_return Ok{};
+    if (!made) co_return;
     span->made = std::move(*made);
     span->writer.reset();
-    co_return Ok{};
 }
 
 } // namespace
@@ -61,7 +60,6 @@ Task<> SpanWriter::sealed() {
         auto waiting = job->changed.wait();
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 void SpanWriter::complete() {

@@ -214,7 +214,7 @@ Task<Result<>> FileWriter::skip(u64 bytes) {
 }
 
 Task<> FileWriter::giveUp() {
-    if (!begun_) co_return Ok{};
+    if (!begun_) co_return;
     if (current_) current_->cancel();
     // What is under way has its receipts soon, or ends by itself and is given back then.
     const u64 until = client_.clock.now().value + kGiveUpFor;
@@ -222,7 +222,6 @@ Task<> FileWriter::giveUp() {
     queue_.reset();
     parts_.clear();
     (void)co_await client_.giveUp(id_);
-    co_return Ok{};
 }
 
 Task<Result<shard::NewContent>> FileWriter::finish() {

@@ -36,10 +36,7 @@ void Cluster::stop() {
     arrived_.set();
 }
 
-Task<> Cluster::stopped() {
-    (void)co_await tasks_.all();
-    co_return Ok{};
-}
+Task<> Cluster::stopped() { (void)co_await tasks_.all(); }
 
 Task<Result<>> Cluster::waitForMap(u64 limit_ns) {
     const u64 end = clock_.now().value + limit_ns;
@@ -169,7 +166,6 @@ Task<> Cluster::follow() {
         auto waiting = stop_.wait(clock_, pauses.next());
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 Task<> Cluster::hint() {
@@ -185,7 +181,6 @@ Task<> Cluster::hint() {
         auto pause = stop_.wait(clock_, kHintPause);
         (void)co_await pause;
     }
-    co_return Ok{};
 }
 
 bool Cluster::inUse() const { return used_.value != 0 && clock_.now().value - used_.value < kHintUsed; }

@@ -135,18 +135,17 @@ Task<> Services::askForRoom(BlockServiceId service, u64 bytes) {
     const Service* known = cluster_.service(service);
     const bool refused = h.refused_until > clock_.now() && h.refused_bytes != 0;
     h.written += bytes;
-    if (!known || h.failures != 0 || transfers_.quiet(service)) co_return Ok{};
+    if (!known || h.failures != 0 || transfers_.quiet(service)) co_return;
     // A fast writer can fill a disk between two reports, so what it has written counts, too.
     const u64 last_heard = h.room_until.value == 0 ? known->free : std::min(known->free, h.room);
-    if (!refused && last_heard >= kNearlyFull + h.written) co_return Ok{};
+    if (!refused && last_heard >= kNearlyFull + h.written) co_return;
     h.written = 0;
     const auto answer = co_await askInfo(service, 2 * kSecond);
-    if (!answer || answer->reply.disks.empty()) co_return Ok{};
+    if (!answer || answer->reply.disks.empty()) co_return;
     // This holds until the registry has given hints that are surely newer.
     h.room = answer->reply.disks[0].free;
     h.room_until = Monotonic{clock_.now().value + kRefusedFor};
     candidatesEdition_ = ~0ull;
-    co_return Ok{};
 }
 
 // Whether one that failed is back, asked at nobody's expense.
@@ -155,7 +154,6 @@ Task<> Services::probe(BlockServiceId service) {
     Health& h = health_[service.value];
     h.probing = false;
     h.probed = clock_.now();
-    co_return Ok{};
 }
 
 void Services::startProbe(BlockServiceId service, Health& h) {
@@ -296,13 +294,12 @@ u64 Services::roomIn(u32 domains) {
 Task<> Services::refreshMap(Cluster& cluster, std::shared_ptr<Event> done) {
     auto heard = co_await cluster.refresh();
     if (heard) done->set();
-    co_return Ok{};
 }
 
 Task<> Services::freshenRoom(u64 room) {
     const u64 now = clock_.now().value, age = now - cluster_.hintsHeard().value;
     const bool doubtful = age >= kRoomOld || (age >= kRoomFresh && room < kRoomSoonGone);
-    if (!doubtful || now < freshenAgain_.value) co_return Ok{};
+    if (!doubtful || now < freshenAgain_.value) co_return;
     freshenAgain_ = Monotonic{now + kRoomFresh};
     auto done = std::make_shared<Event>();
     background_.spawn(refreshMap(cluster_, done));
@@ -310,7 +307,6 @@ Task<> Services::freshenRoom(u64 room) {
     const bool heard = co_await waiting;
     // Without a registry writers go on with what they know, and need not be slow.
     if (!heard) freshenAgain_ = Monotonic{clock_.now().value + kRoomOld};
-    co_return Ok{};
 }
 
 std::vector<Candidate> Services::lastCandidates() {

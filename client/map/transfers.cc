@@ -26,7 +26,6 @@ Task<> runCall(net::Transport& transport, net::Address to, net::Message request,
     auto answer = co_await transport.call(std::move(to), std::move(request), kLongestCall);
     call->answer.emplace(std::move(answer));
     call->answered.set();
-    co_return Ok{};
 }
 
 bool unanswered(Code code) { return code == Code::Unavailable || code == Code::OutcomeUnknown; }

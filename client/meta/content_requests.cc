@@ -22,7 +22,6 @@ Task<Result<>> ContentRequests::checkNamed(InodeId dir, std::string name, InodeI
 
 Task<> ContentRequests::checkInto(InodeId dir, std::string name, InodeId inode, Result<>& result) {
     result = co_await checkNamed(dir, std::move(name), inode);
-    co_return Ok{};
 }
 
 Task<Result<shard::Open::Reply>> ContentRequests::openNamed(InodeId dir, std::string name, InodeId inode, KnownContent known) {

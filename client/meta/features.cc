@@ -39,7 +39,7 @@ Task<> Features::askLevel(u32 wanted) {
     constexpr u32 kProbed = shard::CountUncommitted::kSince;
     const registry::GetLevels ask;
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
-    if (!levels) co_return Ok{};
+    if (!levels) co_return;
     ready_ = levels->ready;
     lacksUntil_ = {clock_.now().value + 2 * kSecond};
     level_ = std::min(ready_, std::max(level_, kProbed - 1));
@@ -47,7 +47,6 @@ Task<> Features::askLevel(u32 wanted) {
         const bool reached = co_await shardsHaveLevel();
         if (reached) level_ = levels->ready;
     }
-    co_return Ok{};
 }
 
 Task<bool> Features::comesSoon(Feature feature) {

@@ -139,7 +139,6 @@ Task<u64> FileLocks::askHolders(InodeId inode, FileLock wanted, u64 question) {
 Task<> FileLocks::answer(InodeId inode, u64 question, bool closing) {
     const shard::HolderAnswers request{question, closing};
     (void)co_await caller_.query(groupOf(inode.shard()), request); // if it is lost, the shard asks again
-    co_return Ok{};
 }
 
 Age FileLocks::sessionOf(InodeId inode) const {
@@ -273,7 +272,6 @@ Task<> FileLocks::returnLease(InodeId inode) {
         files_[inode].not_returned = {};
     }
     setLease(inode, File::Lease::kNone);
-    co_return Ok{};
 }
 
 // An error comes only between two tries, so that no request is under way.
@@ -291,7 +289,6 @@ Task<Result<>> FileLocks::waitForReturn(InodeId inode) {
 Task<> FileLocks::keep(ShardId shard) {
     if (at(shard).releasing.free() > 0) tasks_.spawn(releaseAll(shard));
     if (at(shard).files > 0) (void)co_await renew(shard);
-    co_return Ok{};
 }
 
 void FileLocks::releaseLater(const shard::SetLock& request) {
@@ -303,7 +300,6 @@ void FileLocks::releaseLater(const shard::SetLock& request) {
 Task<> FileLocks::releaseAll(ShardId shard) {
     const InodeId all;
     (void)co_await releaseAgain(shard, all);
-    co_return Ok{};
 }
 
 Task<Result<>> FileLocks::releaseAgain(ShardId shard, InodeId inode) {

@@ -47,11 +47,10 @@ Task<> InodeRequests::getAttrsOf(ShardId shard, std::vector<InodeId> inodes, std
         auto reply = co_await leases_.query(groupOf(shard), request);
         if (!reply) {
             error = reply.error();
-            co_return Ok{};
+            co_return;
         }
         for (std::size_t i = 0; i < reply->attributes.size() && from + i < to; i++) into[places[from + i]] = reply->attributes[i];
     }
-    co_return Ok{};
 }
 
 Task<Result<std::vector<std::optional<Attributes>>>> InodeRequests::getAttrs(std::vector<InodeId> inodes) {

@@ -174,11 +174,10 @@ Task<> LeaseSession::run() {
         auto waiting = work_.wait();
         (void)co_await waiting;
     }
-    if (session_.stopped()) co_return Ok{};
+    if (session_.stopped()) co_return;
     const shard::EndLeases end{token_};
     (void)co_await caller_.mutate(groupOf(shard_), end); // otherwise the session expires
     watches_.tell(shard_, {}, true);                     // the shard does not know what was looked at in the tree
-    co_return Ok{};
 }
 
 shard::CommitBatch LeaseSession::nextBatch() const {
@@ -198,17 +197,17 @@ shard::CommitBatch LeaseSession::nextBatch() const {
 Task<> LeaseSession::takeTurn() {
     if (queue_.empty()) {
         close();
-        co_return Ok{};
+        co_return;
     }
     const shard::CommitBatch batch = nextBatch();
     const Monotonic asked = clock_.now();
     for (bool maybe_applied = false;;) {
         const auto reply = co_await caller_.mutate(groupOf(shard_), batch);
         if (reply) break;
-        if (session_.stopped()) co_return Ok{};
+        if (session_.stopped()) co_return;
         if (reply.code() != Code::OutcomeUnknown && reply.code() != Code::Unavailable) {
             fail(reply.error(), maybe_applied);
-            co_return Ok{};
+            co_return;
         }
         maybe_applied = maybe_applied || reply.code() == Code::OutcomeUnknown;
         if (caller_.limits().total_ns != 0) timeouts_++; // on a hard mount, programs go on waiting
@@ -227,7 +226,6 @@ Task<> LeaseSession::takeTurn() {
             watches_.tell(shard_, returning_.extract(returned->dir).mapped(), false);
     }
     progress_.pulse();
-    co_return Ok{};
 }
 
 void LeaseSession::fail(Error why, bool maybe_applied) {

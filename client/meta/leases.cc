@@ -98,7 +98,6 @@ Leases::SessionPtr Leases::beginSession(InodeId token) {
 Task<> Leases::run(ShardId shard, SessionPtr session) {
     co_await session->run();
     forget(shard, session);
-    co_return Ok{};
 }
 
 void Leases::forget(ShardId shard, const SessionPtr& session) {

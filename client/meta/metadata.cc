@@ -9,7 +9,7 @@ Task<> addUsageOf(net::GroupCaller& caller, ShardId shard, shard::Usage::Reply& 
     auto reply = co_await caller.query(groupOf(shard), request);
     if (!reply) {
         error = reply.error();
-        co_return Ok{};
+        co_return;
     }
     sum.inodes += reply->inodes;
     sum.files += reply->files;
@@ -17,7 +17,6 @@ Task<> addUsageOf(net::GroupCaller& caller, ShardId shard, shard::Usage::Reply& 
     sum.bytes += reply->bytes;
     sum.past_bytes += reply->past_bytes;
     sum.garbage_blocks += reply->garbage_blocks;
-    co_return Ok{};
 }
 
 } // namespace
@@ -62,7 +61,7 @@ Task<> Metadata::stopped() {
     co_await leases.stopped();
     co_await watches.stopped();
     co_await spread.stopped();
-    co_return co_await features.stopped();
+    co_await features.stopped();
 }
 
 } // namespace skua::client

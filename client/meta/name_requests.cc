@@ -76,7 +76,6 @@ Task<> NameRequests::touchMoved(InodeId moved) {
     shard::SetAttr nothing;
     nothing.inode = moved;
     (void)co_await uses_.leases.mutate(groupOf(moved.shard()), nothing);
-    co_return Ok{};
 }
 
 Task<Result<InodeId>> NameRequests::rename(InodeId from_dir, std::string from_name, InodeId to_dir, std::string to_name,

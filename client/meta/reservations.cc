@@ -83,7 +83,6 @@ Task<> Reservations::fetch(ShardId shard) {
         s.session.keep(tasks_);
     }
     fetched_.pulse();
-    co_return Ok{};
 }
 
 Task<Result<>> Reservations::fetchKeys(std::shared_ptr<Reservation> reservation) {
@@ -129,16 +128,15 @@ Task<> Reservations::keep(ShardId shard) {
         used.push_back(r);
         request.reservations.push_back(r->id);
     }
-    if (used.empty()) co_return Ok{};
+    if (used.empty()) co_return;
     const Monotonic asked = clock_.now();
     auto reply = co_await caller_.mutate(groupOf(shard), request);
-    if (!reply) co_return Ok{};
+    if (!reply) co_return;
     for (auto& r : used) r->kept = asked;
     for (ReservationId gone : reply->gone) {
         log::warn("reservation is gone shard={} reservation={}", shard.value, gone.value);
         drop(shard, gone);
     }
-    co_return Ok{};
 }
 
 } // namespace skua::client

@@ -17,7 +17,6 @@ Task<> Session::run() {
         if (!terms_.due) turn.value += ((clock_.now().value - turn.value) / terms_.renew_ns + 1) * terms_.renew_ns;
     }
     running_ = false;
-    co_return Ok{};
 }
 
 } // namespace skua::client

@@ -135,7 +135,6 @@ Task<Result<Attributes>> Snapshots::topIn(Scope index, cdc::SnapshotInfo snapsho
 
 Task<> Snapshots::topInto(Scope index, cdc::SnapshotInfo snapshot, Result<Attributes>& into) {
     into = co_await topIn(index, std::move(snapshot));
-    co_return Ok{};
 }
 
 Task<Result<std::string>> Snapshots::listIndex(Scope index, Names names, u64 cookie) {

@@ -13,7 +13,6 @@ Task<> countInodes(net::GroupCaller& caller, ShardId shard, u64& inodes, Result<
     const auto reply = co_await caller.query(groupOf(shard), ask);
     if (reply) inodes = reply->inodes;
     else outcome = reply.error();
-    co_return Ok{};
 }
 
 } // namespace
@@ -45,7 +44,6 @@ bool Spread::stays(InodeId dir) {
 Task<> Spread::count() {
     const auto inodes = co_await inodesByShard(cluster_, caller_);
     if (inodes) crowded_ = registry::crowdedShards(*inodes);
-    co_return Ok{};
 }
 
 } // namespace skua::client

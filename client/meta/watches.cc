@@ -62,7 +62,6 @@ Task<> Watches::begun(ShardId shard) {
         (void)co_await answered;
     }
     if (s.beginsBy) s.unwatched = true;
-    co_return Ok{};
 }
 
 bool Watches::alive(ShardId shard) const {
@@ -73,7 +72,6 @@ bool Watches::alive(ShardId shard) const {
 Task<> Watches::pause(u64 ns) {
     auto waiting = stop_.wait(clock_, ns);
     (void)co_await waiting;
-    co_return Ok{};
 }
 
 // True: the notice is a request of another client, and no change.
@@ -109,7 +107,6 @@ Task<> Watches::poll(ShardId shard) {
     s.aliveUntil = {};
     s.polling = false;
     s.polledBefore = true;
-    co_return Ok{};
 }
 
 // The first reply always reports a gap. If all requests have waited for it, it concerns only what is left from an earlier watch.
@@ -147,7 +144,6 @@ Task<> Watches::repeat(ShardId shard) {
         deliver(shard, std::exchange(s.beingRepeated, {}));
     }
     s.repeating = false;
-    co_return Ok{};
 }
 
 // --- catching up -------------------------------------------------------------------------------------------
@@ -161,7 +157,6 @@ Task<> Watches::peek(ShardId shard, std::shared_ptr<Peek> into) {
     const shard::PeekNotices request;
     into->reply = co_await caller_.query(groupOf(shard), request);
     into->done.set();
-    co_return Ok{};
 }
 
 // False: the shard has not answered in time.
@@ -196,9 +191,9 @@ Task<> Watches::catchUpWith(ShardId shard) {
     if (!heard) {
         s.aliveUntil = {}; // so that the next caller does not wait for this shard
         if (std::exchange(s.usedSinceGap, !s.underWay.empty())) tell(shard, {}, true);
-        co_return Ok{};
+        co_return;
     }
-    if (!s.repeating) co_return Ok{};
+    if (!s.repeating) co_return;
     // As repeat() does, but without waiting for the kernel. The first pause lets callers take in answers that have just come.
     const u64 last = requests_;
     for (u64 ns = 0; started_ && clock_.now().value < until; ns = kLookForAnswers) {
@@ -208,7 +203,6 @@ Task<> Watches::catchUpWith(ShardId shard) {
     }
     deliver(shard, s.beingRepeated);
     deliver(shard, s.toRepeat);
-    co_return Ok{};
 }
 
 Task<> Watches::catchUp() {
@@ -216,7 +210,6 @@ Task<> Watches::catchUp() {
     for (const auto& [shard, s] : shards_)
         if (started_ && s.polling) all.spawn(catchUpWith(shard));
     (void)co_await all.all();
-    co_return Ok{};
 }
 
 } // namespace skua::client

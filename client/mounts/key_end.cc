@@ -38,7 +38,6 @@ Task<> warnOfKeyEnd(Process& process, std::shared_ptr<Event> ended) {
         auto waiting = ended->wait(process.ring(), pause);
         over = co_await waiting;
     }
-    co_return Ok{};
 }
 
 } // namespace

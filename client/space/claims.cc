@@ -45,10 +45,9 @@ Task<Result<>> Claims::refresh() {
 
 // Writers do not depend on the shard that keeps the claims.
 Task<> Claims::freshenOthers() {
-    if (client_.clock.now() < askAgain_ || othersAsked_.underWay()) co_return Ok{};
+    if (client_.clock.now() < askAgain_ || othersAsked_.underWay()) co_return;
     auto answer = othersAsked_.ask(client_.clock, client_.services.background(), kWaitForClaims, refresh());
     (void)co_await std::move(answer);
-    co_return Ok{};
 }
 
 u64 Claims::writtenLately(const FullSpan& span) {
@@ -146,7 +145,6 @@ Task<> Claims::renew() {
     const u64 all = own(common());
     if (all != told_ || !session_.valid()) (void)co_await tell(all, ~0ull);
     telling_.release();
-    co_return Ok{};
 }
 
 } // namespace skua::client

@@ -32,7 +32,6 @@ private:
     static Task<> run(std::shared_ptr<Asked> asked, Task<Result<>> question) {
         asked->result = co_await std::move(question);
         asked->done.set();
-        co_return Ok{};
     }
     static Task<Result<>> wait(Clock& clock, std::shared_ptr<Asked> asked) {
         if (const Monotonic now = clock.now(); now < asked->due) {

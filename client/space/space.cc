@@ -21,11 +21,10 @@ bool metadataIsFull(const Cluster& cluster) {
 Task<> addWaitingOf(Client& client, ShardId shard, WaitingSpace& sum) {
     const shard::GetWaiting ask;
     const auto reply = co_await client.metadata.caller.query(groupOf(shard), ask);
-    if (!reply) co_return Ok{};
+    if (!reply) co_return;
     sum.replaced_bytes += reply->replaced_bytes;
     sum.replaced_for_ns = std::max(sum.replaced_for_ns, reply->replaced_for_ns);
     if (reply->past_in_ns && (!sum.past_in_ns || reply->past_in_ns < sum.past_in_ns)) sum.past_in_ns = reply->past_in_ns;
-    co_return Ok{};
 }
 
 } // namespace

@@ -70,7 +70,6 @@ Task<> SpaceWait::rest() {
     }
     co_await sleepFor(client_.clock, kLookForRoom);
     co_await client_.services.freshenRoom(0);
-    co_return Ok{};
 }
 
 Task<Result<>> SpaceWait::admit(u64 bytes, FullSpan span) {

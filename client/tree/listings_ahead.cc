@@ -32,7 +32,6 @@ Task<> ListingsAhead::readFirstPage(Order::iterator at) {
         at->read.set();
     }
     readAhead();
-    co_return Ok{};
 }
 
 void ListingsAhead::completed(Order::iterator at) {

@@ -22,13 +22,12 @@ public:
     Pace(Clock& clock, bool pauses, u64& paused_ns) : clock_(clock), pauses_(pauses), pausedNs_(paused_ns), since_(clock.now()) {}
     Task<> pauseIfDue() {
         const u64 worked = clock_.now().value - since_.value;
-        if (!pauses_ || worked < kWorkNs) co_return Ok{};
+        if (!pauses_ || worked < kWorkNs) co_return;
         const u64 pause = std::min(3 * worked, kLongestPauseNs);
         Sleep nap(clock_, pause);
         co_await nap;
         pausedNs_ += pause;
         since_ = clock_.now();
-        co_return Ok{};
     }
 
 private:
@@ -89,10 +88,9 @@ Task<Result<bool>> fits(Client& client, FileReader& reader, const Policy& policy
 // Ends the retention of the old copy. This is not the default, because earlier backups know only the blocks of that copy.
 Task<> forget(Client& client, InodeId inode, ContentId old) {
     const auto past = co_await client.metadata.past.contentsOf(inode);
-    if (!past) co_return Ok{};
+    if (!past) co_return;
     for (const shard::PastContent& one : *past)
         if (one.content == old) (void)co_await client.metadata.past.purgeContent(inode, one.until);
-    co_return Ok{};
 }
 
 // The bytes are the same, so S3's clients should keep seeing the same ETag. If this fails, they see another one.
@@ -100,10 +98,9 @@ Task<> renewEtag(Client& client, Attributes old, ContentId anew) {
     const ClusterId cluster = client.cluster.map().cluster;
     const std::string name = kEtagXattr, state = etagState(cluster, old.content, old.generation);
     auto value = co_await client.metadata.inodes.getXattr(old.inode, name);
-    if (!value || !value->starts_with(state)) co_return Ok{};
+    if (!value || !value->starts_with(state)) co_return;
     value->replace(0, state.size(), etagState(cluster, anew, kFirstGeneration));
     (void)co_await client.metadata.inodes.setXattr(old.inode, name, *value, shard::XattrMode::kReplace);
-    co_return Ok{};
 }
 
 Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, Pace& pace, InodeId dir) {

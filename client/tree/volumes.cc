@@ -15,9 +15,9 @@ Task<> addTotalsOf(Metadata& metadata, ShardId shard, std::map<InodeId, shard::T
     for (shard::GetVolumes request;;) {
         const auto reply = co_await metadata.caller.query(groupOf(shard), request);
         if (!reply) outcome = reply.error();
-        if (!reply || reply->volumes.empty()) co_return Ok{};
+        if (!reply || reply->volumes.empty()) co_return;
         for (const shard::VolumeTotals& one : reply->volumes) sums[one.volume] += one.totals;
-        if (reply->end) co_return Ok{};
+        if (reply->end) co_return;
         request.after = reply->volumes.back().volume;
     }
 }

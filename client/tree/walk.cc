@@ -21,7 +21,7 @@ Task<Result<>> runAfter(Walk& walk, Walked at) { co_return co_await walk.after(a
 Task<> walkInto(Walking& w, Walked at) {
     const bool go = !w.walk.enter || w.walk.enter(at);
     if (w.walk.after) co_await w.walker.visit(w.changes, runAfter(w.walk, at));
-    if (!at.attributes.inode.isDirectory()) co_return Ok{};
+    if (!at.attributes.inode.isDirectory()) co_return;
     if (at.depth < w.walk.depth_most) {
         const Result<> depth = checkDepth(at.depth);
         Result<std::vector<shard::DirEntry>> all = depth ? Error(Code::NotFound) : depth.error();
@@ -38,7 +38,6 @@ Task<> walkInto(Walking& w, Walked at) {
         }
     }
     if (w.walk.leave) w.walk.leave(at);
-    co_return Ok{};
 }
 
 // An inode that has vanished meanwhile is no error.

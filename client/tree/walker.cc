@@ -20,20 +20,20 @@ Task<> Walker::run(Work work, Semaphore* turn) {
         if (outcome_) outcome_ = done;
     }
     if (turn) turn->release();
-    co_return Ok{};
 }
 
 Task<> Walker::descend(TaskGroup& group, Work work) {
-    if (directories_.free() == 0) co_return co_await run(std::move(work), nullptr);
+    if (directories_.free() == 0) {
+        co_await run(std::move(work), nullptr);
+        co_return;
+    }
     co_await directories_.acquire();
     group.spawn(run(std::move(work), &directories_));
-    co_return Ok{};
 }
 
 Task<> Walker::visit(TaskGroup& group, Work work) {
     co_await others_.acquire();
     group.spawn(run(std::move(work), &others_));
-    co_return Ok{};
 }
 
 Task<Result<>> Walker::join(TaskGroup& group) {

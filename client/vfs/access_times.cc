@@ -86,7 +86,6 @@ Task<> AccessTimes::sendLater() {
         if (vfs_.givesTimes()) (void)co_await sendAll();
     }
     done_.set();
-    co_return Ok{};
 }
 
 Task<> AccessTimes::sendAll() {
@@ -100,7 +99,6 @@ Task<> AccessTimes::sendAll() {
         all.spawn(send(id, turns));
     }
     (void)co_await all.all();
-    co_return Ok{};
 }
 
 Task<> AccessTimes::send(u64 id, Semaphore& turns) {
@@ -132,7 +130,6 @@ Task<> AccessTimes::send(u64 id, Semaphore& turns) {
         if (!now && node) vfs_.front.attributesChanged(*node);
     }
     turns.release();
-    co_return Ok{};
 }
 
 } // namespace skua::vfs

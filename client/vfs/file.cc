@@ -172,7 +172,6 @@ Task<> publishLater(Vfs& vfs, NodePtr node, Closes::Turn close) {
         if (!node->dir.none()) vfs.nodes.of(vfs.nodes.inoOf(node->dir))->errors.lose(done.error());
     }
     vfs.closes.end(close.number);
-    co_return Ok{};
 }
 
 Task<Result<>> flushNode(Vfs& vfs, const Call& call, NodePtr node, bool commit, bool writes) {
@@ -199,7 +198,7 @@ Task<> releaseNode(Vfs& vfs, NodePtr node, bool writes, bool drop, u64 number, p
             vfs.names.drop(node);
         }
     }
-    co_return co_await vfs.commits.closed(node, writes);
+    co_await vfs.commits.closed(node, writes);
 }
 
 Task<> abandonNode(Vfs& vfs, NodePtr node, bool made_here, bool commit) {
@@ -207,7 +206,7 @@ Task<> abandonNode(Vfs& vfs, NodePtr node, bool made_here, bool commit) {
         Locked locked = co_await lock(node);
         if (node->pending() && node->uses.handles() == 1) vfs.names.drop(node); // unless somebody has opened it meanwhile
     }
-    co_return co_await vfs.commits.closed(node, commit);
+    co_await vfs.commits.closed(node, commit);
 }
 
 template <class T = Ok>

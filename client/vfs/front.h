@@ -72,7 +72,7 @@ public:
     // A lock was granted on a file that has these attributes. `everything`: the caches of other files must catch up, too.
     virtual Task<Result<>> locked(NodePtr, Attributes, bool /*everything*/) { co_return Ok{}; }
     // An exclusive lock is about to end. `whole`: it may have covered the writes of any process to the file.
-    virtual Task<> beforeUnlock(NodePtr, LockKind, LockCaller, bool /*whole*/) { co_return Ok{}; }
+    virtual Task<> beforeUnlock(NodePtr, LockKind, LockCaller, bool /*whole*/) { co_return; }
     // False: all files that have these locks were open when this was called (locks/closed_holders.h).
     virtual Task<bool> stillClosing(std::shared_ptr<LocksOfFile>) { co_return false; }
 

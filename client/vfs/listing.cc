@@ -43,7 +43,6 @@ Task<> Listing::fetch(Vfs& vfs, shard::ReadDir request, std::shared_ptr<Page> in
     const client::Detail detail = request.xattrs ? client::Detail::kXattrs : client::Detail::kNames;
     into->reply = co_await metadata.inodes.readDir(request.dir, request.cookie, request.limit, detail);
     into->done.set();
-    co_return Ok{};
 }
 
 void Listing::fetchNext(bool attributes) {
@@ -126,7 +125,6 @@ Task<> Listing::close() {
     lock_.release();
     node_->uses.close();
     vfs_.nodes.release(node_);
-    co_return Ok{};
 }
 
 } // namespace skua::vfs

@@ -11,7 +11,6 @@ Error stale(const Node& node) { return Error(Code::Stale, "the name " + node.nam
 Task<> check(Vfs& vfs, Name name, InodeId inode, Result<>& all) {
     auto named = co_await vfs.client.metadata.contents.checkNamed(name.dir, name.name, inode);
     if (!named && all.code() != Code::Stale) all = named;
-    co_return Ok{};
 }
 
 // Whether all of `names` are the node's.

@@ -44,7 +44,6 @@ Task<> acquireToDiscard(NodePtr node) {
     auto turn = node->lock.acquire();
     co_await turn;
     node->discarders--;
-    co_return Ok{};
 }
 
 Nodes::Nodes(Clock& clock, Front& front, u64 keeps_ns, InodeId root)

@@ -183,7 +183,6 @@ Task<> SpaceAccount::releaseRemovedByOthers() {
             if (!(*now)[i] || (*now)[i]->nlink == 0) release(*nodes[i], 0);
     }
     looking_ = false;
-    co_return Ok{};
 }
 
 // Told by write() already: many programs expect ENOSPC there, not of fsync() or close().

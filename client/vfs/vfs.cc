@@ -50,7 +50,6 @@ Task<> Vfs::learnLevel() {
         auto next = stop_.wait(clock, look < kEagerLooks ? kSecond : kSpaceEvery);
         (void)co_await next;
     }
-    co_return Ok{};
 }
 
 // So that what df shows while servers are away is not much older.
@@ -60,7 +59,6 @@ Task<> Vfs::keepSpaceKnown() {
         auto next = stop_.wait(clock, kSpaceEvery);
         stopped = co_await next;
     }
-    co_return Ok{};
 }
 
 Task<> Vfs::finish(std::shared_ptr<Event> done) {
@@ -77,7 +75,6 @@ Task<> Vfs::finish(std::shared_ptr<Event> done) {
     client.services.end();
     (void)co_await tasks_.all();
     done->set();
-    co_return Ok{};
 }
 
 void Vfs::locksLost(const std::vector<InodeId>& inodes) {

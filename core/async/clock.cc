@@ -10,7 +10,6 @@ void Sleep::await_suspend(std::coroutine_handle<> h) noexcept {
 Task<> sleepFor(Clock& clock, u64 ns) {
     Sleep nap(clock, ns);
     co_await nap;
-    co_return Ok{};
 }
 
 } // namespace skua

@@ -97,13 +97,14 @@ Task<> Loops::run(std::function<void()> work, std::optional<u64> key) {
         key);
     auto ended = done.wait();
     (void)co_await ended;
-    co_return Ok{};
 }
 
 Task<> computeOn(Loops* loops, std::size_t bytes, std::function<void()> work, std::optional<u64> key) {
-    if (loops && loops->takes(bytes)) co_return co_await loops->run(std::move(work), key);
+    if (loops && loops->takes(bytes)) {
+        co_await loops->run(std::move(work), key);
+        co_return;
+    }
     work();
-    co_return Ok{};
 }
 
 } // namespace skua

@@ -69,7 +69,6 @@ private:
         Operation operation = begin(ring);
         (void)co_await operation;
         main.post([then = std::move(then), result = operation.result()] { then(result); });
-        co_return Ok{};
     }
 
     Ring& main_;

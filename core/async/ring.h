@@ -144,7 +144,6 @@ T runBlocking(Ring& ring, Task<T> task) {
         static Task<> run(Task<T> inner, std::optional<T>& to, bool& finished) {
             to = co_await std::move(inner);
             finished = true;
-            co_return Ok{};
         }
     };
     ring.spawn(Root::run(std::move(task), value, done));

@@ -60,7 +60,6 @@ Task<> TaskGroup::all() {
         (void)co_await finished;
     }
     done_.clear();
-    co_return Ok{};
 }
 
 Task<> TaskGroup::run(Task<> task, Place at) {
@@ -71,7 +70,6 @@ Task<> TaskGroup::run(Task<> task, Place at) {
     // Only moved: it still runs. It has ended before anybody can add or wait for another.
     done_.splice(done_.end(), tasks_, at);
     if (--running_ == 0) finished_.pulse();
-    co_return Ok{};
 }
 
 } // namespace skua

@@ -47,26 +47,37 @@ struct TaskPromise {
     std::coroutine_handle<> parent; // null as long as the parent is on the stack, inside startFor()
 };
 
-// Task<> carries nothing (Ok); Task<Result<X>> carries a value or an Error.
+// Where a Task's promise keeps the value of `co_return`.
+template <class T>
+struct TaskValue {
+    TaskValue() {}
+    ~TaskValue() {
+        if (returned) value.~T();
+    }
+    template <class U>
+    void return_value(U&& v) {
+        ::new (&value) T(std::forward<U>(v));
+        returned = true;
+    }
+
+    bool returned = false;
+    union {
+        T value;
+    };
+};
+template <>
+struct TaskValue<Ok> {
+    void return_void() {}
+    Ok value;
+};
+
+// Task<Result<X>> carries a value or an Error. Task<> ends like a function that returns void; awaiting it gives Ok.
 template <class T = Ok>
 class [[nodiscard]] Task {
 public:
-    struct promise_type : TaskPromise {
+    struct promise_type : TaskPromise, TaskValue<T> {
         promise_type() {}
-        ~promise_type() {
-            if (returned) value.~T();
-        }
         Task get_return_object() noexcept { return Task(std::coroutine_handle<promise_type>::from_promise(*this)); }
-        template <class U>
-        void return_value(U&& v) {
-            ::new (&value) T(std::forward<U>(v));
-            returned = true;
-        }
-
-        bool returned = false;
-        union {
-            T value;
-        };
     };
 
     Task(Task&& o) noexcept : h_(std::exchange(o.h_, {})) {}

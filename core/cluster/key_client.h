@@ -23,7 +23,6 @@ inline Task<> followKeys(net::GroupCaller& caller, net::Gate& gate, std::functio
         gate.hear(version);
         if (version > request.since) keep();
     }
-    co_return Ok{};
 }
 
 } // namespace skua::registry

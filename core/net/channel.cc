@@ -54,7 +54,7 @@ Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
         retry_at_ = Monotonic{pool_.ring_.now().value + Backoff(kBackoffMin, kBackoffMax).after(failures_++)};
         state_ = State::kIdle;
         changed_.pulse();
-        co_return Ok{};
+        co_return;
     }
     failures_ = 0;
     state_ = State::kOpen;
@@ -70,7 +70,6 @@ Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
         else w->finish(last_);
     }
     changed_.pulse();
-    co_return Ok{};
 }
 
 Task<Result<>> Pool::Channel::connect() {

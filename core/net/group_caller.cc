@@ -56,7 +56,6 @@ Task<> GroupCaller::backOff(u32 attempt, u64 least_ns) {
     u64 wait = most / 2 + random_.below(most / 2 + 1);
     if (wait < least_ns) wait = least_ns + random_.below(least_ns / 2 + 1);
     co_await sleepFor(clock_, wait);
-    co_return Ok{};
 }
 
 // One try at whoever leads. Errors: Unavailable, OutcomeUnknown (of the transport), NotLeader.

@@ -90,7 +90,6 @@ Task<> Pool::sweep() {
             it = unused ? channels_.erase(it) : std::next(it);
         }
     }
-    co_return Ok{};
 }
 
 Task<> Pool::stop() {
@@ -100,7 +99,6 @@ Task<> Pool::stop() {
     (void)co_await tasks_.all();
     channels_.clear();
     helper_.reset();
-    co_return Ok{};
 }
 
 } // namespace skua::net

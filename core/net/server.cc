@@ -117,7 +117,6 @@ Task<> Server::acceptLoop(int fd) {
     }
     ::close(fd);
     std::erase(listening_, fd);
-    co_return Ok{};
 }
 
 Task<> Server::serve(int fd, Address from) {
@@ -135,7 +134,7 @@ Task<> Server::serve(int fd, Address from) {
         if (!peer && !stopping_ && often.allow())
             log::warn("handshake failed peer={} reason={}{}", from.text, peer.error().message(), often.skipped());
         ::close(fd);
-        co_return Ok{};
+        co_return;
     }
     peer->connection = ++connections;
     if (peer->role == Role::kClient) {
@@ -151,7 +150,6 @@ Task<> Server::serve(int fd, Address from) {
         log::warn("connection closed peer={} address={} reason={}{}", peer->name, from.text, why.message(), often.skipped());
     connections_.erase(peer->connection);
     handler_.closed(*peer);
-    co_return Ok{};
 }
 
 Result<> Server::received(Connection& connection, const FrameHeader& header, Message&& message) {
@@ -233,7 +231,6 @@ Task<> Server::stop() {
     for (const int fd : shaking_) ::shutdown(fd, SHUT_RDWR);
     for (const auto& [id, connection] : connections_) connection->close(Error(Code::Unavailable, "the server stops"));
     (void)co_await tasks_.all();
-    co_return Ok{};
 }
 
 } // namespace skua::net

@@ -85,7 +85,6 @@ Task<> Caches::followAll(std::vector<NodePtr> nodes) {
         for (std::size_t i = 0; now && i < now->size(); i++)
             if ((*now)[i] && showsOther(*nodes[from + i], *(*now)[i])) follow(nodes[from + i]);
     }
-    co_return Ok{};
 }
 
 void Caches::follow(const NodePtr& node) {
@@ -113,16 +112,14 @@ Task<> Caches::dropOldPages(NodePtr node) {
     co_await sleepFor(mount_.clock, kBetweenFollows);
     followed_.erase(listed);
     if (kernel(node).followAgain) follow(node);
-    co_return Ok{};
 }
 
 Task<> Caches::writeBack(NodePtr node) {
-    if (kernel(node).editors == 0 || !mount_.notifier) co_return Ok{};
+    if (kernel(node).editors == 0 || !mount_.notifier) co_return;
     for (bool written = false; !written;) { // without a limit, because the pages must not be lost
         const auto dropped = co_await mount_.notifier->dropPages(node->ino);
         written = dropped.has_value();
     }
-    co_return Ok{};
 }
 
 Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
@@ -146,15 +143,14 @@ Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
 // make a name valid again, and kernels before Linux 6.5 cannot expire names.
 Task<> Caches::removeIfStale(NodePtr node, Name name) {
     const auto named = co_await mount_.client.metadata.contents.checkNamed(name.dir, name.name, node->id);
-    if (named) co_return Ok{};
+    if (named) co_return;
     if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !mount_.notifier) {
         expire(name);
-        co_return Ok{};
+        co_return;
     }
     const u64 dir = mount_.nodes.inoOf(name.dir);
     auto job = mount_.notifier->run([&] { mount_.notifier->session.removeName(dir, name.name); });
     co_await job;
-    co_return Ok{};
 }
 
 // The round that is running may have asked the shard before the last notice came.
@@ -166,7 +162,6 @@ Task<> Caches::awaitFollowed(NodePtr node, u64 until) {
         auto waiting = round->wait(mount_.clock, until - std::min(until, mount_.clock.now().value));
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 Task<> Caches::catchUp(NodePtr locked) {
@@ -185,7 +180,6 @@ Task<> Caches::catchUp(NodePtr locked) {
     if (mount_.clock.now().value >= until)
         log::warn("a lock was granted before the kernel had dropped all old names and pages path={}",
                   mount_.nodes.pathOf(locked));
-    co_return Ok{};
 }
 
 void Caches::changed(Node& node) {
@@ -226,7 +220,6 @@ Task<> Caches::tellKernel() {
         told_.pulse();
     }
     telling_ = false;
-    co_return Ok{};
 }
 
 } // namespace skua::fuse

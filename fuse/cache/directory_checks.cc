@@ -30,7 +30,6 @@ Task<> DirectoryChecks::confirmName(NodePtr dir, bool& moved) {
     const auto named = co_await mount_.client.metadata.contents.checkNamed(dir->dir, dir->name, dir->id);
     kernel(dir).confirmedAt = named ? asked : 0;
     if (named.code() == Code::Stale) moved = true;
-    co_return Ok{};
 }
 
 // If the servers do not answer, the request itself reports that.

@@ -48,7 +48,6 @@ Task<> NodeLimit::prune() {
     if (!done) log::info("this kernel keeps unused files in memory, so the mount can grow beyond -o names_mib");
     kernelPrunes_ = done;
     pruning_ = false;
-    co_return Ok{};
 }
 
 } // namespace skua::fuse

@@ -25,7 +25,6 @@ Task<> Notifier::dropWhileAsked(u64 ino) {
         done->set();
     }
     next_.erase(ino);
-    co_return Ok{};
 }
 
 } // namespace skua::fuse

@@ -68,7 +68,6 @@ Task<> Sizes::awaitReaders(NodePtr node, PageWork& work) {
     if (clock.now().value < kernel(node).cachedUntil) mount_.caches.forgetAttributes(*node);
     const u64 until = clock.now().value + kReadersWithin;
     do { co_await sleepFor(clock, kKernelActs); } while (!work.reads.empty() && clock.now().value < until);
-    co_return Ok{};
 }
 
 // Dropping the pages has made the kernel ignore the answers that it waits for, and copy_file_range() does not ask at all.
@@ -77,19 +76,18 @@ Task<> Sizes::raise(NodePtr node) {
     const std::shared_ptr<vfs::Content> content = node->content;
     const u64 size = content ? shownSize(*content) : 0;
     // A program may have changed that byte through a mapping, which the driver does not see.
-    if (size == 0 || kernel(node).editors > 0) co_return Ok{};
+    if (size == 0 || kernel(node).editors > 0) co_return;
     const Wall changed = content->changedAt();
     const u64 until = mount_.clock.now().value + kLastByteWithin;
     const client::FileReader::Gone late = [&] { return mount_.clock.now().value >= until; };
     const auto last = co_await content->readFormer(size - 1, 1, &late);
-    if (!last || last->empty() || shownSize(*content) < size || kernel(node).editors > 0) co_return Ok{};
+    if (!last || last->empty() || shownSize(*content) < size || kernel(node).editors > 0) co_return;
     const u8 byte = *last->front().data();
     auto store =
         mount_.notifier->run([this, ino = node->ino, size, byte] { mount_.notifier->session.storeByte(ino, size - 1, byte); });
     co_await store;
     if (content->changedAt() != changed)
         (void)co_await mount_.notifier->dropPages(node->ino); // a program may have written that byte
-    co_return Ok{};
 }
 
 Sizes::Filling::Filling(Clock& clock, NodePtr node, u64 offset)

@@ -54,7 +54,6 @@ Task<> awaitTurns(Loops& loops, std::shared_ptr<Event> done) {
         (void)co_await each.all();
     }
     done->set();
-    co_return Ok{};
 }
 
 // False: a loop has not had its turns in time.
@@ -78,18 +77,16 @@ Task<> Unlocking::prepare(NodePtr node, LockKind kind, Writers writers) {
     } else {
         (void)co_await commitWrites(std::move(node), std::move(writers));
     }
-    co_return Ok{};
 }
 
 // The client calls this. The work is a task of the mount, so that the mount waits for it before it ends.
 Task<> Unlocking::leaseEnds(InodeId inode) {
     auto deferred = deferred_.extract(inode);
-    if (!deferred) co_return Ok{};
+    if (!deferred) co_return;
     const auto done = std::make_shared<Event>();
     mount_.start(commitDeferred(std::move(deferred.mapped()), done));
     auto waiting = done->wait();
     (void)co_await waiting;
-    co_return Ok{};
 }
 
 Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done) {
@@ -104,7 +101,6 @@ Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done)
         if (!written && !held) co_await mount_.vfs.commits.giveUp(node, written.error());
     }
     done->set();
-    co_return Ok{};
 }
 
 // `locked` is null if the mount has forgotten the file.

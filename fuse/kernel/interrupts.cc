@@ -56,7 +56,6 @@ Task<> Interrupts::watch() {
         for (Flight* flight : flights_) look(*flight, now);
     }
     watching_ = false;
-    co_return Ok{};
 }
 
 } // namespace skua::fuse

@@ -32,7 +32,6 @@ Task<> publishUntold(Mount& mount, NodePtr node, std::optional<u64> owner, pid_t
     const vfs::LockCaller caller{0, pid, pid};
     if (owner) (void)co_await releaseLocks(mount.vfs, node, LockKind::kRange, *owner, caller);
     done->set();
-    co_return Ok{};
 }
 
 // A program that was killed waits in its end for this answer, and nothing can interrupt it any more.
@@ -46,7 +45,6 @@ Task<> publishOrLeave(Mount& mount, NodePtr node, std::optional<u64> owner, pid_
         auto waiting = done->wait();
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 Task<Result<>> flush(Mount& mount, Request& request, FileHandle* handle, u64 owner) {

@@ -48,7 +48,6 @@ Task<> awaitNewSize(Mount& mount, NodePtr node) {
         (void)co_await waiting;
     }
     (void)co_await mount.sizes.reveal(node, Sizes::Pages::kLeave);
-    co_return Ok{};
 }
 
 Task<Result<>> lseek(Mount& mount, Request& request, FileHandle* handle, u64 offset, bool data) {

@@ -43,7 +43,7 @@ Task<Result<>> readdir(Mount& mount, Request& request, Listing* listing, u64 off
     co_return Ok{};
 }
 
-Task<> closeListing(std::unique_ptr<Listing> listing) { co_return co_await listing->close(); }
+Task<> closeListing(std::unique_ptr<Listing> listing) { co_await listing->close(); }
 
 Task<Result<>> fsyncdir(Mount& mount, Request&, NodePtr dir) { return mount.vfs.names.sync(std::move(dir)); }
 

@@ -180,14 +180,12 @@ Task<> SegmentLog::prepareNext() {
     }
     preparing_ = false;
     prepared_.pulse();
-    co_return Ok{};
 }
 
 Task<> SegmentLog::settled() {
     closing_ = true;
     room_.pulse();
-    auto done = co_await tasks_.all();
-    co_return done;
+    co_await tasks_.all();
 }
 
 Task<Result<>> SegmentLog::nextSegment(const std::vector<RecordToWrite>& records) {
@@ -312,7 +310,6 @@ Task<> SegmentLog::storeProgress() {
     co_await job;
     storing_.release();
     noting_ = false;
-    co_return Ok{};
 }
 
 Task<Result<>> SegmentLog::begin() {
@@ -352,7 +349,7 @@ void SegmentLog::removeFiles(const std::vector<u64>& segments, bool keep_spare) 
 
 Task<> SegmentLog::drop(std::vector<u64> segments) {
     segments = forget(std::move(segments));
-    if (segments.empty()) co_return Ok{};
+    if (segments.empty()) co_return;
     const Result<> stored = co_await storeExtent();
     // A full disk may refuse even that. The old extent must not stay, because it names segments that go now.
     Result<> removed = Ok{};
@@ -362,13 +359,12 @@ Task<> SegmentLog::drop(std::vector<u64> segments) {
     }
     if (!removed) {
         log::warn("old log segments stay until the next start why=\"{}\"", stored.error().message());
-        co_return Ok{};
+        co_return;
     }
     // Where there is no room, the blocks of one are those of the next one.
     auto job = offload_.run([&, cramped = cramped_] { removeFiles(segments, cramped); });
     co_await job;
     room_.pulse();
-    co_return Ok{};
 }
 
 } // namespace skua::raft

@@ -80,7 +80,6 @@ Task<> followMap(Clock& clock, net::GroupCaller& caller, Directory& directory, c
         Sleep nap(clock, reply && !reply->map ? 10 * kMillisecond : 500 * kMillisecond);
         co_await nap;
     }
-    co_return Ok{};
 }
 
 } // namespace skua::raft

@@ -65,7 +65,6 @@ Task<> HostLog::append(std::vector<RecordToWrite> records, std::function<void()>
     lastAppend_ = ring_.now();
     durable();
     finishMending();
-    co_return Ok{};
 }
 
 Task<> HostLog::tick() {
@@ -74,7 +73,6 @@ Task<> HostLog::tick() {
         auto marked = co_await log_->markSynced();
         if (!marked) log::warn("log mark failed why=\"{}\"", marked.error().message());
     }
-    co_return Ok{};
 }
 
 Task<> HostLog::cut() {
@@ -101,7 +99,6 @@ Task<> HostLog::cut() {
         co_await log_->drop(std::move(closed));
         cut_.dropped();
     }
-    co_return Ok{};
 }
 
 } // namespace skua::raft

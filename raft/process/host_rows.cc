@@ -99,7 +99,6 @@ Task<> HostRows::fetch(Effects::Fetch fetch, std::size_t loop) {
     if (!threads) threads.emplace(ring_, kFetchers, "fetch");
     auto done = threads->run([&] { fetch.job(*database().prefetcher()); });
     co_await done;
-    co_return Ok{};
 }
 
 Task<> HostRows::giveBack(GroupId group) {
@@ -110,7 +109,6 @@ Task<> HostRows::giveBack(GroupId group) {
     co_await done;
     if (fine) log::info("the space of a group that has left is free group={}", numberOf(group));
     else log::warn("the space of a group that has left is freed only by later compactions group={}", numberOf(group));
-    co_return Ok{};
 }
 
 } // namespace skua::raft

@@ -35,7 +35,6 @@ Task<> MapFile::keep(Directory& directory) {
         Event::Waiter due = directory.changed().wait(ring_, kMinute);
         if (directory.map().version == kept_.map.version && !newKeys()) (void)co_await due;
     }
-    co_return Ok{};
 }
 
 // A registry that was made by mistake, in place of a lost one, has no disks.

@@ -38,7 +38,6 @@ Task<> Peers::carryFrame(ServerId to, net::Address address, net::Message message
         if (ways_[to].found == address) ways_[to].found = {};
         log::debug("frame lost to={} why=\"{}\"", to.value, taken.error().message());
     }
-    co_return Ok{};
 }
 
 Task<Result<std::string>> Peers::askHost(net::Address address, std::string request, u64 limit_ns) {
@@ -95,7 +94,6 @@ Task<> Peers::formRegistry(registry::RegistryConfig config, u32 founders, u64 se
         Sleep nap(ring_, told ? kSecond : 50 * kMillisecond);
         co_await nap;
     }
-    co_return Ok{};
 }
 
 Task<> Peers::findRegistries() {
@@ -108,7 +106,6 @@ Task<> Peers::findRegistries() {
         for (const Found& f : found)
             if (f.self.server.value != 0) ways_[f.self.server].found = f.address;
     }
-    co_return Ok{};
 }
 
 } // namespace skua::raft

@@ -86,7 +86,6 @@ Task<> Presence::keep(registry::Register self, const Server& server, std::functi
         auto due = changed_.wait(ring_, toNextMultiple(ring_.now(), kHeartbeatNs));
         (void)co_await due;
     }
-    co_return Ok{};
 }
 
 // Groups that we lead whose members the map does not have.
@@ -155,7 +154,6 @@ Task<> Presence::followLevel(Server& server) {
         Sleep nap(ring_, toNextMultiple(ring_.now(), soon ? kSoonNs : kAnnounceNs));
         co_await nap;
     }
-    co_return Ok{};
 }
 
 Task<bool> Presence::storeLevel(registry::Announce::Reply told) {

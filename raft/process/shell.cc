@@ -262,7 +262,7 @@ private:
     Task<> mendSoon() {
         if (auto marked = dir_.mendLog(true); !marked) {
             log::error("log cannot be repaired why=\"{}\"", marked.error().message());
-            co_return Ok{};
+            co_return;
         }
         co_await sleepFor(ring_, 100 * kMillisecond);
         runAgain(network_.addresses());
@@ -333,7 +333,6 @@ private:
         }
         server_->rowsFlushed(now(), number, effects_);
         ring_.prepareSoon(*this);
-        co_return Ok{};
     }
     Task<> fetch(Effects::Fetch fetch) {
         const GroupId group = fetch.group;
@@ -341,13 +340,11 @@ private:
         co_await rows_->fetch(std::move(fetch), server_->loopOf(group));
         server_->fetched(now(), group, number, effects_);
         ring_.prepareSoon(*this);
-        co_return Ok{};
     }
     Task<> hear(GroupId group, u64 token, Task<Result<std::string>> call) {
         const Result<std::string> reply = co_await std::move(call);
         server_->heard(now(), group, token, reply, effects_);
         ring_.prepareSoon(*this);
-        co_return Ok{};
     }
 
     // --- what goes on by itself, until the process ends -------------------------------------------------------------

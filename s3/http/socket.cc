@@ -145,7 +145,6 @@ Task<> Socket::linger() {
         const auto got = co_await receiveRaw(discarded);
         if (!got || *got == 0) break;
     }
-    co_return Ok{};
 }
 
 } // namespace skua::s3

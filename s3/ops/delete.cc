@@ -31,7 +31,6 @@ Task<> deleteSome(Call& call, std::vector<Deletion>& all, std::size_t& next) {
         Deletion& one = all[next++];
         if (one.outcome) one.outcome = co_await removeObject(call.tree, call.request.bucket, one.key, one.etag);
     }
-    co_return Ok{};
 }
 
 } // namespace

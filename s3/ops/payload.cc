@@ -32,17 +32,15 @@ Task<> SummedUpload::addOnHelper(Buffer bytes) {
     };
     if (bytes.size() < kWorthHelper) {
         add();
-        co_return Ok{};
+        co_return;
     }
     Offload::Job job = call_.helpers.run(add);
     co_await job;
-    co_return Ok{};
 }
 
 Task<> SummedUpload::add(Buffer bytes) {
     co_await settle();
     adding_.spawn(addOnHelper(std::move(bytes)));
-    co_return Ok{};
 }
 
 Task<Outcome<>> SummedUpload::finish() {

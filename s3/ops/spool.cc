@@ -77,7 +77,6 @@ Task<> Spool::gather(Outcome<>& outcome, Event& done) {
         else outcome = co_await keep(*bytes);
     }
     done.set();
-    co_return Ok{};
 }
 
 Task<Outcome<>> Spool::stopWriting() {

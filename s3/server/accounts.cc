@@ -108,7 +108,6 @@ Task<> Accounts::endUnusedSince(Monotonic since) {
         co_await account->pool.stop();
         co_await account->client.stopped();
     }
-    co_return Ok{};
 }
 
 Task<> Accounts::endIdle() {

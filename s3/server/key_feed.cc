@@ -61,7 +61,6 @@ Task<> KeyFeed::run() {
         auto due = wake_.wait(process_.ring(), kAskEvery);
         (void)co_await due;
     }
-    co_return Ok{};
 }
 
 void KeyFeed::stop() {
@@ -73,7 +72,6 @@ Task<> KeyFeed::refresh(Clock& clock) {
     const u64 earlier = begun_, until = clock.now().value + kRefreshWithin;
     if (!wanted_.exchange(true)) process_.ring().post([this] { wake_.pulse(); });
     while (ended_ <= earlier && clock.now().value < until) co_await sleepFor(clock, kLookEvery);
-    co_return Ok{};
 }
 
 } // namespace skua::s3

@@ -133,7 +133,6 @@ Task<> Worker::serve(int fd, std::string address) {
     if (!connection.idle()) co_await socket.linger();
     connections_.erase(&connection);
     gateway_.connections--;
-    co_return Ok{};
 }
 
 Task<> Worker::endIdleAccounts() {
@@ -142,7 +141,6 @@ Task<> Worker::endIdleAccounts() {
         auto due = stopping_.wait(ring_, kSweepEvery);
         (void)co_await due;
     }
-    co_return Ok{};
 }
 
 Task<> Worker::stop() {
@@ -157,7 +155,6 @@ Task<> Worker::stop() {
     accounts_.interrupt();
     co_await tasks_.all();
     co_await accounts_.endAll();
-    co_return Ok{};
 }
 
 } // namespace skua::s3

@@ -162,7 +162,6 @@ Task<> Tree::prune(const Trail& trail) {
             co_await client::removeUnusedDirectory(client, parent.attributes.inode, trail.steps[n].name, implicit);
         if (!removed) break;
     }
-    co_return Ok{};
 }
 
 Task<Outcome<bool>> Tree::isBare(InodeId dir) {
@@ -206,11 +205,10 @@ Task<Outcome<bool>> Tree::removeIfBare(Described parent, std::string name, Descr
 
 // A shard has one hold for all of a client's uploads. One that began during the release needs it again.
 Task<> Tree::endWriting(InodeId dir) {
-    if (--writing_[dir] > 0) co_return Ok{};
+    if (--writing_[dir] > 0) co_return;
     writing_.erase(dir);
     (void)co_await client.metadata.inodes.hold(dir, true); // If this fails, the hold expires.
     if (writing_.contains(dir)) (void)co_await hold(dir);
-    co_return Ok{};
 }
 
 } // namespace skua::s3

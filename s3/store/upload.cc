@@ -13,7 +13,7 @@ Task<> keepHeld(Tree& tree, InodeId dir, Event& done) {
     for (;;) {
         auto due = done.wait(tree.client.clock, kHoldAgainNs);
         const bool ended = co_await due;
-        if (ended) co_return Ok{};
+        if (ended) co_return;
         (void)co_await tree.hold(dir);
     }
 }

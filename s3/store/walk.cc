@@ -92,11 +92,10 @@ Task<> Walk::describe(Entry& entry, Outcome<>& outcome) {
         if (described) entry.inode = *described;
         else if (described.code() != Code::NotFound) outcome = described.error();
     }
-    if (!entry.inode || !entry.id.isDirectory() || !page_.rolledUp(entry.key)) co_return Ok{};
+    if (!entry.inode || !entry.id.isDirectory() || !page_.rolledUp(entry.key)) co_return;
     const auto found = co_await hasKey(*entry.inode, 0);
     if (found) entry.has_key = *found;
     else outcome = found.error();
-    co_return Ok{};
 }
 
 Task<> Walk::fetch(Entry& dir, Outcome<>& outcome) {
@@ -108,7 +107,6 @@ Task<> Walk::fetch(Entry& dir, Outcome<>& outcome) {
     if (reply) dir.first = std::move(*reply);
     else if (reply.code() == Code::NotFound) dir.first.emplace().end = true;
     else outcome = reply.error();
-    co_return Ok{};
 }
 
 Task<Outcome<>> Walk::visit(Entry& entry) {

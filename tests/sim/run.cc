@@ -287,7 +287,6 @@ private:
             arenas_.push_back(std::make_unique<Arena>(world_, name, root->inode, names));
         }
         made = true;
-        co_return Ok{};
     }
 
     u32 workers() const { return options_.rush ? kRushWorkers : kWorkers; }
@@ -405,7 +404,6 @@ private:
             auto told = co_await life.client.metadata.caller.mutate(kRegistryGroup, replace);
             done = told.has_value();
         }
-        co_return Ok{};
     }
 
     void heal() {

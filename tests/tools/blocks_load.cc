@@ -38,7 +38,6 @@ Task<> untilSignal(Ring& ring, Signals& signals, net::Server& server, Service& s
     co_await server.stop();
     co_await service.stop();
     ring.stop();
-    co_return Ok{};
 }
 
 [[noreturn]] void serve(const std::string& dir, int tell) {
@@ -105,7 +104,6 @@ Task<> piece(Work& work, BlockId id, u32 at, std::vector<u64> sums, bool& good) 
     Buffer part = work.data.slice(at, std::min(kMaxPiece, work.length - at));
     const auto r = co_await ask(work, std::move(p), std::move(part));
     good = good && r;
-    co_return Ok{};
 }
 
 Task<bool> writeOne(Work& work, BlockId id) {
@@ -140,7 +138,6 @@ Task<> readPiece(Work& work, BlockId id, u32 at, u32 n, bool& good) {
     ReadBlock::Reply reply;
     good = good && m && wire::decode(m->body, reply) && m->payload.size() == n &&
            firstBadPage(id, at / kPage, m->payload.data(), reply.sums) == n / kPage;
-    co_return Ok{};
 }
 
 Task<bool> readOne(Work& work, BlockId id) {
@@ -160,14 +157,12 @@ Task<> lane(Work& work, bool writing) {
         else good = co_await readOne(work, id);
         if (!good) work.failed++;
     }
-    co_return Ok{};
 }
 
 Task<> lanes(Work& work, u32 depth, bool writing) {
     TaskGroup group;
     for (u32 i = 0; i < depth; i++) group.spawn(lane(work, writing));
     co_await group.all();
-    co_return Ok{};
 }
 
 double cpu(int who) {

@@ -60,14 +60,12 @@ Task<> repeat(Work& work) {
         if (reply) work.calls++;
         else work.errors++;
     }
-    co_return Ok{};
 }
 
 Task<> inFlight(Work& work, unsigned n) {
     TaskGroup group;
     for (unsigned i = 0; i < n; i++) group.spawn(repeat(work));
     co_await group.all();
-    co_return Ok{};
 }
 
 double processor() {

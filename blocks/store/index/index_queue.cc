@@ -15,13 +15,11 @@ constexpr u64 kMostStagedBytes = 4u << 20; // of memory
 Task<> syncInto(SegmentFiles& files, SegmentFilePtr file, Result<>& all) {
     const auto synced = co_await files.sync(std::move(file));
     if (!synced) all = synced;
-    co_return Ok{};
 }
 
 Task<> commitNothing(IndexQueue& queue) {
     std::vector<IndexChange> none;
     (void)co_await queue.commit(std::move(none)); // Health knows of a failure
-    co_return Ok{};
 }
 
 } // namespace
@@ -130,7 +128,6 @@ Task<> IndexQueue::commitLoop() {
         }
     }
     committing_ = false;
-    co_return Ok{};
 }
 
 Task<Result<>> IndexQueue::makeDurable(Group& group) {

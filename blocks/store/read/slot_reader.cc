@@ -137,7 +137,6 @@ Task<> SlotReader::fetch(const Request& request, Extents extents, bool for_cache
         if (!done || extent->doubtful) cache_.remove(*extent);
         extent->loaded.set();
     }
-    co_return Ok{};
 }
 
 Task<Result<>> SlotReader::fill(const Request& request, const Extents& extents, bool for_cache) {

@@ -31,7 +31,6 @@ Task<> WriteQueue::add(SlotWritePtr slot, Part piece, std::optional<Part> sums) 
     slot->complete |= sums.has_value();
     if (sums) put(slot, std::move(*sums));
     dispatch();
-    co_return Ok{};
 }
 
 void WriteQueue::addSums(const SlotWritePtr& slot, Part sums) {
@@ -106,7 +105,6 @@ Task<> WriteQueue::write(SlotWritePtr slot, WriteOrder::Run run) {
         gatheredBytes_ = 0;
         recordNow_.pulse();
     }
-    co_return Ok{};
 }
 
 Task<Result<>> WriteQueue::written(SlotWritePtr slot) {
@@ -131,10 +129,9 @@ bool WriteQueue::syncsWait() const {
 bool WriteQueue::recordsWait() const { return flyingBytes_ > 0 && gatheredBytes_ < kMostGatheredBytes; }
 
 Task<> WriteQueue::gather() {
-    if (!recordsWait()) co_return Ok{};
+    if (!recordsWait()) co_return;
     auto company = recordNow_.wait();
     (void)co_await company;
-    co_return Ok{};
 }
 
 Task<Result<>> WriteQueue::sync(SlotWritePtr slot) {

@@ -242,7 +242,6 @@ Task<> BlockWriter::giveBack(WritingPtr w) {
     queue_.drop(w->slot);
     (void)co_await queue_.written(w->slot);
     space_.giveBack(*w->place);
-    co_return Ok{};
 }
 
 } // namespace skua::blocks

@@ -70,7 +70,6 @@ Task<BackupSnapshots> snapshotForBackup(client::Client& client, std::string file
 
 Task<> dropSnapshots(client::Client& client, BackupSnapshots snapshots) {
     for (const auto& one : snapshots.taken) { (void)co_await client::deleteSnapshot(client, one.first, one.second); }
-    co_return Ok{};
 }
 
 Task<Result<>> dropSnapshotsOfOldBackups(client::Client& client, std::string file, bool written) {

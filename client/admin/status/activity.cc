@@ -11,15 +11,13 @@ using Json = nlohmann::json;
 Task<> askBlockServer(net::Transport& transport, net::Address server, DiskInfos& infos) {
     const blocks::Info request{};
     const auto reply = co_await askServer(transport, server, request, kSecond);
-    if (!reply) co_return Ok{};
+    if (!reply) co_return;
     for (const blocks::DiskInfo& disk : reply->disks) infos[disk.service.value] = disk;
-    co_return Ok{};
 }
 
 Task<> countRequests(net::Transport& transport, registry::ServerRow server, Counters& all) {
     const auto reply = co_await hostStatusOf(transport, server.address, kSecond);
     if (reply) all.requests[server.id.value] = reply->requests.admitted;
-    co_return Ok{};
 }
 
 // A counter that has become smaller belongs to a server that has started again.
@@ -34,7 +32,7 @@ Task<> askDiskInfos(net::Transport& transport, client::Cluster& cluster, DiskInf
     for (const registry::ServerRow& row : cluster.map().servers)
         if (row.role == registry::ServerRole::kBlocks && hintIfUp(cluster.serverHints(), row.id))
             asked.spawn(askBlockServer(transport, row.address, infos));
-    co_return co_await asked.all();
+    co_await asked.all();
 }
 
 Task<Result<Counters>> askCounters(Client& client, net::Transport& transport, net::Transport* servers) {

@@ -162,14 +162,13 @@ Task<> askWriters(Client& client, net::Transport& servers, ShardFacts& shards) {
     for (const auto& [id, disk] : client.cluster.services())
         if (disk.state == registry::DiskState::kDraining && disk.up && !shards.repairs.referred.contains(id))
             empty.push_back(disk.id);
-    if (empty.empty() || !shards.repairs.known) co_return Ok{};
+    if (empty.empty() || !shards.repairs.known) co_return;
     const u64 end = client.clock.now().value + kWritersLimit;
     for (const BlockServiceId disk : empty) {
         const auto found = co_await writersOf(client, servers, disk, end);
         shards.writers[disk.value] = found ? *found : Writers::kUnknown;
     }
     shards.repairs = co_await askRepairs(client, disksToEmpty(client.cluster.map())); // a writer may have committed meanwhile
-    co_return Ok{};
 }
 
 nlohmann::json spaceAndDangers(const ShardFacts& shards) {
@@ -306,7 +305,6 @@ Task<> addExpiringKeys(Client& client, net::Transport* servers, u32 own_version,
     }
     if (ends.size() > kKeysNamed)
         report.expiring += fmt::format("{} keys in all expire soon; `skua admin key list` shows when.\n", ends.size());
-    co_return Ok{};
 }
 
 // What the servers say of themselves is asked before.

@@ -24,16 +24,14 @@ Task<> ask(Asking& asking, net::Transport& transport, const registry::ServerRow 
     const u64 began = asking.process.ring().now().value;
     const auto answer = co_await askServer(transport, server.address, request, limit_ns);
     if (!answer && asking.process.ring().now().value >= began + limit_ns / 10 * 9) asking.late.push_back(server);
-    if (!answer) co_return Ok{};
+    if (!answer) co_return;
     for (const std::string& text : answer->troubles) asking.all.push_back({server.name, text, text.starts_with(kNoDescriptors)});
-    co_return Ok{};
 }
 
 Task<> askForPaces(Asking& asking, const registry::ServerRow server, u64 limit_ns) {
     const blocks::GetPaces request{};
     const auto paces = co_await askServer(asking.process.pool(), server.address, request, limit_ns);
     if (paces) asking.paces[server.name] = *paces;
-    co_return Ok{};
 }
 
 // Returns the servers that did not answer in time although the registry hears from them.
@@ -77,9 +75,8 @@ Task<> askAll(Asking& asking, std::vector<registry::ServerRow> rows) {
                                           row.address.text),
                               true});
     // The disks of a local cluster are folders on one device, and only take turns at being slow.
-    if (isLocalCluster(asking.process.config().file())) co_return Ok{};
+    if (isLocalCluster(asking.process.config().file())) co_return;
     for (const SlowPart& part : slowParts(asking.paces)) asking.all.push_back({part.server, part.text()});
-    co_return Ok{};
 }
 
 Task<> askForMap(net::Pool& pool, std::string address, char& silent) {
@@ -92,7 +89,6 @@ Task<> askForMap(net::Pool& pool, std::string address, char& silent) {
     const net::Address to{address};
     const auto answer = co_await pool.call(to, std::move(message), kSecond);
     silent = !answer;
-    co_return Ok{};
 }
 
 // On one machine one copy is what somebody chose who tries it out.

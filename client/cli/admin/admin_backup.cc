@@ -19,7 +19,6 @@ struct Options {
 Task<> note(Client& client, Wall taken) {
     const Result<> noted = co_await admin::noteBackup(client, taken);
     if (!noted) fail("the backup is complete, but `skua status` will not show it: " + told(noted.error()));
-    co_return Ok{};
 }
 
 Task<Result<>> writeBackup(Client& client, Options o) {

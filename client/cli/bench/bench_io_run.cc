@@ -184,7 +184,6 @@ Task<> IoBench::runStream(const Workload& workload, u32 stream, Tally& tally) {
     auto task = (this->*workload.stream)(stream, tally);
     const auto done = co_await std::move(task);
     if (!done) outcome_ = done;
-    co_return Ok{};
 }
 
 Task<Result<>> IoBench::runRound(const Workload& workload, IoResult& result) {

@@ -71,7 +71,6 @@ Task<> lane(Run& run) {
         else if (!done) run.result = done;
         else run.latencies.ns.push_back(run.client.clock.now().value - started);
     }
-    co_return Ok{};
 }
 
 Task<Result<>> measure(Run& run) {

@@ -72,7 +72,7 @@ Task<> show(Client& client, const LsFlags& flags, const std::vector<client::List
             one["path"] = client::joinPath(dir, e.name);
             json.add(one);
         }
-        co_return Ok{};
+        co_return;
     }
     if (!flags.lengthy) {
         std::string text;
@@ -80,7 +80,7 @@ Task<> show(Client& client, const LsFlags& flags, const std::vector<client::List
         else
             for (const auto& e : all) text += shownName(e.name) + "\n";
         print(text);
-        co_return Ok{};
+        co_return;
     }
     for (const auto& e : all) {
         std::string text = line(flags, e) + shownName(e.name);
@@ -90,7 +90,6 @@ Task<> show(Client& client, const LsFlags& flags, const std::vector<client::List
         }
         print(text + "\n");
     }
-    co_return Ok{};
 }
 
 Task<int> ls(Client& client, const LsFlags& flags) {

@@ -110,7 +110,6 @@ private:
             auto waiting = stop_.wait(clock_, kSecond);
             stopped = co_await waiting;
         }
-        co_return Ok{};
     }
 
     Clock& clock_;

@@ -27,7 +27,6 @@ Task<> logProgress(Clock& clock, const Progress& progress, const client::Applied
         auto pause = ended.wait(clock, kProgressLineNs);
         (void)co_await pause;
     }
-    co_return Ok{};
 }
 
 Task<int> checkDirectory(Client& client, std::string path) {

@@ -39,7 +39,7 @@ Task<> Copier::run(std::vector<std::string> sources, std::string target) {
     const auto started = co_await startAll(std::move(sources), std::move(target));
     if (!started) failed(started.error());
     co_await tasks_.all();
-    co_return co_await finishDirs();
+    co_await finishDirs();
 }
 
 // As cp(1): an existing directory as the target is where the sources go, by their names.

@@ -40,7 +40,6 @@ Task<> writePieces(Out& out, u64 at, std::vector<Buffer> pieces) {
         consume(left, static_cast<std::size_t>(write.result()));
     }
     if (out.options.positioned) out.permits.release();
-    co_return Ok{};
 }
 
 // Into the page cache at once: for a small file that is far cheaper than a worker of the kernel's ring.

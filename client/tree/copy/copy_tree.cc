@@ -172,7 +172,6 @@ Task<> Copier::finishDirs() {
         }
     }
     co_await tasks_.all();
-    co_return Ok{};
 }
 
 Task<Result<>> Copier::finishDir(std::size_t n) {

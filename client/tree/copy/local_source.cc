@@ -119,7 +119,6 @@ Task<> LocalSource::readSlot(Slot* slot) {
     reading_ = false;
     slot->ready.set();
     if (!positioned_) topUp();
-    co_return Ok{};
 }
 
 Task<Result<Source::Some>> LocalSource::next() {
@@ -146,7 +145,6 @@ Task<Result<Source::Some>> LocalSource::next() {
 Task<> LocalSource::close() {
     ended_ = true;
     co_await reads_.all();
-    co_return Ok{};
 }
 
 } // namespace skua::client

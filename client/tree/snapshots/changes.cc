@@ -94,7 +94,6 @@ Task<> Changes::addShard(Client& client, ShardId shard, shard::DiffSnapshots req
         if (!reply->next || !intact()) break;
         request.cursor = *reply->next;
     }
-    co_return Ok{};
 }
 
 Task<Result<>> Changes::find(Client& client, VolumeRef volume, SnapshotInfo from, SnapshotInfo to) {

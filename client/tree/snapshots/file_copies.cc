@@ -58,12 +58,11 @@ Task<Result<std::string>> bytesAt(FileReader& reader, u64 offset, u64 length) {
 } // namespace
 
 Task<> RateLimit::take(u64 bytes) {
-    if (bytesPerSecond_ == 0) co_return Ok{};
+    if (bytesPerSecond_ == 0) co_return;
     constexpr u64 kBurst = 100 * kMillisecond;
     const u64 now = clock_.now().value;
     paidUntil_ = {std::max(paidUntil_.value, now - std::min(now, kBurst)) + bytes * kSecond / bytesPerSecond_};
     if (paidUntil_.value > now) co_await sleepFor(clock_, paidUntil_.value - now);
-    co_return Ok{};
 }
 
 class FileCopies::Turn {
@@ -176,7 +175,6 @@ private:
         if (progress_) progress_->prepare(edit);
         last_ = co_await editFile(target_, std::move(edit));
         if (progress_ && last_) progress_->reached(reached, *last_);
-        co_return Ok{};
     }
 
     Client& target_;

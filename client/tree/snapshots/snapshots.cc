@@ -25,12 +25,11 @@ Task<> askShard(Client& client, ShardId shard, InodeId volume, SnapshotState& st
     const auto reply = co_await client.metadata.caller.query(groupOf(shard), request);
     if (!reply) {
         if (reply.code() != Code::NotSupported) outcome = reply.error();
-        co_return Ok{};
+        co_return;
     }
     state.kept_bytes += reply->kept_bytes;
     for (const SnapshotInfo& one : state.list.snapshots)
         if (shard.value < one.shards && !std::ranges::binary_search(reply->snapshots, one.id)) state.incomplete.insert(one.id);
-    co_return Ok{};
 }
 
 } // namespace

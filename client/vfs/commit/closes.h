@@ -59,7 +59,6 @@ public:
             auto waiting = ended_.wait();
             (void)co_await waiting;
         }
-        co_return Ok{};
     }
 
 private:

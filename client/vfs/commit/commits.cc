@@ -67,23 +67,22 @@ Task<Result<>> Commits::prepareStream(NodePtr node) {
 
 Task<> Commits::feed([[maybe_unused]] std::shared_ptr<Content> keeps_the_bytes, std::shared_ptr<Stream> stream) {
     (void)co_await stream->feed();
-    co_return Ok{};
 }
 
 Task<> Commits::writeBehind(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
-    if (!content || !content->noBase() || !content->dirty() || node->dropped()) co_return Ok{};
+    if (!content || !content->noBase() || !content->dirty() || node->dropped()) co_return;
     if (content->stream() && content->stream()->lapsed()) { // what it sent can be read for a day yet, and is sent anew
         Locked locked = co_await lock(node);
         if (content->stream() && content->stream()->lapsed()) { node->restartUpload(); }
     }
     if (!content->stream()) {
-        if (content->overlay().contiguous(0, kBeginStream) < kBeginStream) co_return Ok{};
+        if (content->overlay().contiguous(0, kBeginStream) < kBeginStream) co_return;
         auto ready = co_await prepareStream(node);
-        if (!ready) co_return Ok{}; // the commit will say so
+        if (!ready) co_return; // the commit will say so
     }
     const std::shared_ptr<Stream> stream = content->stream();
-    if (!stream) co_return Ok{};
+    if (!stream) co_return;
     if (!stream->feeding() && stream->waiting() >= kFeed) vfs_.start(feed(content, stream));
     // Who writes from the beginning to the end will not touch it again: its memory serves for what follows, and no
     // other is needed (memory that was never used costs as much as all the rest). Others may: it is kept.
@@ -99,7 +98,6 @@ Task<> Commits::writeBehind(NodePtr node) {
         auto waiting = stream->progress().wait();
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 // --- commits -------------------------------------------------------------------------------------------------
@@ -441,12 +439,12 @@ Task<> Commits::closed(NodePtr node, bool commit) {
     }
     if (!node->uses.close() || node->directory()) {
         vfs_.nodes.release(node);
-        co_return Ok{};
+        co_return;
     }
     Locked locked = co_await lock(node);
     // What was changed since the commit above, while this descriptor was still counted: with async_close that is usual.
     if (!node->errors.failed() && node->content && (commit || !node->pending())) (void)co_await publishLocked(node);
-    if (node->uses.handles() > 0) co_return Ok{}; // opened again meanwhile
+    if (node->uses.handles() > 0) co_return; // opened again meanwhile
     if (node->nameless()) vfs_.names.drop(node);
     node->locks.reset(); // who still releases some has it too
     const bool lost = node->content && node->uncommitted();
@@ -462,7 +460,6 @@ Task<> Commits::closed(NodePtr node, bool commit) {
     if (std::exchange(node->holdDue, std::nullopt)) (void)co_await vfs_.client.metadata.inodes.hold(node->id, true);
     locked.unlock();
     vfs_.nodes.release(node);
-    co_return Ok{};
 }
 
 // With the node's lock.
@@ -479,7 +476,6 @@ void Commits::discard(const NodePtr& node, const Error& why) {
 Task<> Commits::giveUp(NodePtr node, Error why) {
     Locked locked = co_await lock(node);
     if (!node->pending() && node->dirty()) discard(node, why);
-    co_return Ok{};
 }
 
 Content& Commits::contentOf(const NodePtr& node) {
@@ -495,11 +491,10 @@ Task<> Commits::holdAll(std::vector<NodePtr> open) {
         request.inodes.push_back(node->id);
     }
     const auto held = co_await vfs_.client.metadata.leases.mutate(groupOf(open[0]->id.shard()), request);
-    if (held) co_return Ok{};
+    if (held) co_return;
     log::warn("open files could not be held files={} error={}", open.size(), held.error().message());
     for (const NodePtr& node : open)
         if (node->holdDue) node->holdDue = 0;
-    co_return Ok{};
 }
 
 Task<> Commits::renewHolds() {
@@ -507,7 +502,7 @@ Task<> Commits::renewHolds() {
     for (;;) {
         auto waiting = stop_.wait(vfs_.clock, kHoldSoon);
         const bool stopped = co_await waiting;
-        if (stopped) co_return Ok{};
+        if (stopped) co_return;
         std::map<ShardId, std::vector<NodePtr>> due, open;
         for (const auto& one : std::map(withContent_)) {
             const NodePtr node = one.second.lock();

@@ -319,7 +319,6 @@ Task<Result<>> Content::restore() {
 Task<> Content::evict(u64 bytes) {
     const std::shared_ptr<Stream> stream = stream_;
     if (stream) (void)co_await stream->evict(overlay_, bytes);
-    co_return Ok{};
 }
 
 client::Edit Content::edit(Policy policy) const {

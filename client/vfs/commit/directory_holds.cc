@@ -30,7 +30,6 @@ Task<> DirectoryHolds::watchYoung() {
         }
     }
     watching_ = false;
-    co_return Ok{};
 }
 
 // One task per directory sends its requests, so a release cannot overtake a hold.
@@ -54,7 +53,6 @@ Task<> DirectoryHolds::keep(InodeId dir, std::shared_ptr<Held> held) {
     }
     held_.erase(dir);
     held->progress.set();
-    co_return Ok{};
 }
 
 void DirectoryHolds::left(InodeId dir) {
@@ -69,7 +67,6 @@ Task<> DirectoryHolds::settle(InodeId dir) {
         auto waiting = held->progress.wait(vfs_.clock, kSettleWithin);
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 void DirectoryHolds::stop() {

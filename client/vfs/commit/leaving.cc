@@ -46,7 +46,6 @@ Task<> commitInTurn(Vfs& vfs, NodePtr node, Turns& turns) {
     auto committed = co_await vfs.commits.publish(node);
     (large ? turns.large : turns.small).release();
     if (!committed) log::error("not committed path={} error={}", vfs.nodes.pathOf(node), committed.error().message());
-    co_return Ok{};
 }
 
 } // namespace
@@ -69,7 +68,6 @@ Task<> commitAll(Vfs& vfs, std::shared_ptr<Event> done) {
         co_await sleepFor(vfs.clock, kLookAtLeases);
     }
     done->set();
-    co_return Ok{};
 }
 
 // The next fsync() or close() of each file and directory that the decision names reports the error.
@@ -117,7 +115,6 @@ Task<> awaitClosedFiles(Vfs& vfs, std::shared_ptr<Event> done) {
         co_await sleepFor(vfs.clock, kSettleAgain);
     }
     done->set();
-    co_return Ok{};
 }
 
 std::string lostSoFar(Vfs& vfs) {

@@ -105,16 +105,15 @@ Task<> Stream::fill(u64 index, u64 bytes) {
     if (!got) span->cancel(); // finish() tries once more, and says so if it fails again
     if (span->filling())
         for (const Buffer& b : *got) CHECK(span->writer->fill(b) == b.size());
-    co_return Ok{};
 }
 
 Task<> Stream::evict(Overlay& overlay, u64 bytes) {
-    if (keyRefused_) co_return Ok{};
+    if (keyRefused_) co_return;
     if (!sentSource_) {
         const Generation none;
         auto key = co_await client_.metadata.contents.spans(content_, none, 0, 0); // no span: the key alone
         keyRefused_ = !key;
-        if (!key || sentSource_) co_return Ok{};
+        if (!key || sentSource_) co_return;
         sentSource_ = std::make_shared<Sent>(client_, content_, key->read_key);
     }
     for (u64 gone = 0; kept_ < parts_.size() && gone < bytes; kept_++) {
@@ -125,7 +124,6 @@ Task<> Stream::evict(Overlay& overlay, u64 bytes) {
         overlay.send(kept_ * span_, kept_ * span_ + part.filled, sentSource_);
         gone += part.filled;
     }
-    co_return Ok{};
 }
 
 u64 Stream::durable() const {
@@ -172,7 +170,6 @@ Task<> Stream::feed() {
     if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that evict() can forget their old place
     feeding_ = false;
     progress_.pulse();
-    co_return Ok{};
 }
 
 bool Stream::checkDisks() {
@@ -195,14 +192,13 @@ bool Stream::shouldMove(const SpanRecord& span) {
 // Below level 6, this would end the whole content, so the blocks are given back only after the commit.
 Task<> Stream::abandon(SpanRecord span) {
     if (id_.written) id_.written->spare = true;
-    if (!client_.metadata.features.has(Feature::kUncommittedMoves)) co_return Ok{};
+    if (!client_.metadata.features.has(Feature::kUncommittedMoves)) co_return;
     shard::AbandonBlocks request;
     request.reservation = id_.reservation();
     request.content = content_;
     for (const BlockRef& block : span.blocks)
         if (block.service.value != 0 && !client_.cluster.wasRemoved(block.service)) request.blocks.push_back(block);
     (void)co_await client_.metadata.contents.abandonBlocks(std::move(request));
-    co_return Ok{};
 }
 
 // Moves at most one span. What fails is tried again after the next checkDisks().
@@ -213,7 +209,7 @@ Task<> Stream::moveNext() {
     toCheck_ = index + 1;
     if (index >= parts_.size()) {
         toCheck_.reset();
-        co_return Ok{};
+        co_return;
     }
     const SpanRecord old = parts_[index].span->made->span;
     std::vector<client::NewSpanPtr> copy;
@@ -231,7 +227,6 @@ Task<> Stream::moveNext() {
     for (const client::NewSpanPtr& spare : copy)
         if (spare->made) co_await abandon(spare->made->span);
     progress_.pulse();
-    co_return Ok{};
 }
 
 void Stream::touched(u64 from, u64 to) {
@@ -267,7 +262,6 @@ Task<> Stream::completeBegun(u64 size) {
         }
         if (!part.bad()) part.span->complete();
     }
-    co_return Ok{};
 }
 
 Task<Result<shard::NewContent>> Stream::finish(u64 size) {

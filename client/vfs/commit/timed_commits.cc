@@ -46,25 +46,23 @@ Task<> TimedCommits::run() {
         for (const NodePtr& node : ripe) vfs_.start(commit(node));
     }
     running_ = false;
-    co_return Ok{};
 }
 
 Task<> TimedCommits::commit(NodePtr node) {
     co_await vfs_.closes.earlier();
     Locked locked = co_await lock(node);
     node->writes.overdue = false;
-    if (node->uses.handles() == 0 || !node->uncommitted() || (node->pending() && vfs_.options.drop_on_kill)) co_return Ok{};
+    if (node->uses.handles() == 0 || !node->uncommitted() || (node->pending() && vfs_.options.drop_on_kill)) co_return;
     if (node->writes.unfinished(vfs_.clock.now().value)) {
         node->writes.overdue = true;
         commitIn(node, 0);
-        co_return Ok{};
+        co_return;
     }
     const auto done = co_await vfs_.commits.publishLocked(node);
     if (!done && node->uncommitted()) commitIn(node, kFailedCommitWaits);
     else if (!done) node->errors.lose(done.error()); // No later commit would report it.
     locked.unlock();
     if (done) (void)co_await vfs_.client.metadata.leases.settle(node->id.shard());
-    co_return Ok{};
 }
 
 } // namespace skua::vfs

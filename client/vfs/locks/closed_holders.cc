@@ -21,14 +21,13 @@ Task<> ClosedHolders::awaitRelease(const Call& call, NodePtr node, FileLock want
         const bool closing = co_await vfs_.front.stillClosing(node->locks);
         if (!closing) break;
     }
-    if (lockHolderHere(vfs_, *node, wanted) || node->oursAlone()) co_return Ok{};
+    if (lockHolderHere(vfs_, *node, wanted) || node->oursAlone()) co_return;
     u64 question = 0;
     for (Backoff pauses(kFirstAskAgain, kLongestAskAgain); patient();) {
         question = co_await vfs_.client.metadata.locks.askHolders(node->id, wanted, question);
         if (question == 0) break;
         co_await sleepFor(vfs_.clock, pauses.next());
     }
-    co_return Ok{};
 }
 
 void ClosedHolders::asked(InodeId inode, u64 question) {
@@ -42,7 +41,6 @@ Task<> ClosedHolders::answer(InodeId inode, u64 question) {
         closing = co_await vfs_.front.stillClosing(std::move(locks));
     co_await vfs_.client.metadata.locks.answer(inode, question, closing);
     answering_.erase({inode, question});
-    co_return Ok{};
 }
 
 } // namespace skua::vfs

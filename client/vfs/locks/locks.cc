@@ -115,7 +115,6 @@ Task<> takeBack(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, File
     }
     rest.to = end;
     if (rest.from < rest.to) (void)co_await release(vfs, node, locks, rest);
-    co_return Ok{};
 }
 
 // With the file's turn. Does nothing unless `wanted` takes the place of an exclusive lock, also of one that was lost.
@@ -125,11 +124,10 @@ Task<> prepareToUnlock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller calle
     for (const FileLock& l : ownedBy(known.lost(node->id), wanted)) ending.push_back(l);
     std::erase_if(
         ending, [&](const FileLock& l) { return l.type != LockType::kExclusive || l.to <= wanted.from || wanted.to <= l.from; });
-    if (ending.empty() || wanted.type == LockType::kExclusive) co_return Ok{};
+    if (ending.empty() || wanted.type == LockType::kExclusive) co_return;
     // At a close(), the kernel has written the pages by itself.
     const bool whole = caller.handle != 0 && ending.front().from == 0 && ending.front().to == kLockToEnd;
     co_await vfs.front.beforeUnlock(node, wanted.kind, caller, whole);
-    co_return Ok{};
 }
 
 // The owner has `lock` now, through this handle.
@@ -241,14 +239,13 @@ Task<> releaseLocks(Vfs& vfs, NodePtr node, LockKind kind, u64 owner, LockCaller
     all.kind = kind;
     all.owner = owner;
     (void)co_await setLock(vfs, node, all, caller);
-    co_return Ok{};
 }
 
 Task<> releaseLocksOfHandle(Vfs& vfs, NodePtr node, u64 handle, i32 opener) {
     // The request of a killed program may still be under way. This one stays behind it.
     if (node->locking > 0 && node->pending() && !node->nameless()) (void)co_await vfs.commits.publish(node);
     const std::shared_ptr<LocksOfFile> locks = node->locks;
-    if (!locks || (node->locking == 0 && !locks->byHandle.contains(handle))) co_return Ok{};
+    if (!locks || (node->locking == 0 && !locks->byHandle.contains(handle))) co_return;
     auto turn = locks->turn.acquire();
     co_await turn;
     const LockCaller closing{0, opener, opener};
@@ -258,11 +255,10 @@ Task<> releaseLocksOfHandle(Vfs& vfs, NodePtr node, u64 handle, i32 opener) {
         (void)co_await change(vfs, node, locks, next, closing, no_wish);
     }
     locks->turn.release();
-    co_return Ok{};
 }
 
 Task<> handOverLocks(Vfs& vfs, NodePtr node) {
-    if (!node->locks) co_return Ok{};
+    if (!node->locks) co_return;
     const std::vector<FileLock> all = std::exchange(node->locks->here, {});
     const auto handles = node->locks->byHandle;
     const LockCaller nobody;
@@ -272,7 +268,6 @@ Task<> handOverLocks(Vfs& vfs, NodePtr node) {
     }
     for (const auto& one : handles) // the file may have got another id
         if (node->locks && vfs.openFiles.contains(one.first)) node->locks->byHandle.insert(one);
-    co_return Ok{};
 }
 
 bool hasLostLock(Vfs& vfs, const Node& node, LockUser user) {

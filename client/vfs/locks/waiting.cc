@@ -38,7 +38,6 @@ Task<> attempt(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller, std::
     const std::shared_ptr<LockWish> wish(one, &one->wish);
     one->result = co_await setLock(vfs, node, wanted, caller, wish);
     one->done.set();
-    co_return Ok{};
 }
 
 // Busy: the program has got a signal.

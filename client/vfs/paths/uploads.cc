@@ -89,11 +89,10 @@ Task<Result<>> Uploads::abort(UploadName name) {
 Task<> Uploads::listIn(ShardId shard, shard::ListUploads request, Result<Page>& into) {
     auto reply = co_await client_.metadata.leases.query(groupOf(shard), request);
     if (!reply) into = reply.error();
-    if (!into) co_return Ok{};
+    if (!into) co_return;
     std::ranges::move(reply->uploads, std::back_inserter(into->uploads));
     if (reply->last && (!into->last || *reply->last < *into->last)) into->last = reply->last;
     if (into->last) std::erase_if(into->uploads, [&](const UploadName& one) { return one > *into->last; });
-    co_return Ok{};
 }
 
 Task<Result<Uploads::Page>> Uploads::list(UploadName after, std::string prefix, std::optional<u32> owner, u32 wanted) {

@@ -53,7 +53,6 @@ Task<> Dial::attempt(SocketAddress to) {
         why_ = kernelError(result, several_ ? name_ + " (" + to.text().text + ")" : name_).detail;
     running_--;
     changed_.pulse();
-    co_return Ok{};
 }
 
 void Dial::cancel() {

@@ -22,7 +22,6 @@ void DiskFaults::end() {
 Task<> DiskFaults::rest(u64 ns) {
     auto pause = admin_->stop.wait(admin_->clock, world_.quiet && !healed_ ? 20 * ns : ns);
     (void)co_await pause;
-    co_return Ok{};
 }
 
 Task<> DiskFaults::work() {
@@ -44,7 +43,6 @@ Task<> DiskFaults::work() {
         else co_await drainOne(service);
     }
     over_ = true;
-    co_return Ok{};
 }
 
 void DiskFaults::fillOne(const BlockModel& other) {
@@ -69,7 +67,6 @@ Task<> DiskFaults::loseOne(BlockModel& service) {
     }
     co_await set(old, DiskState::kDead);
     co_await remove(old);
-    co_return Ok{};
 }
 
 Task<> DiskFaults::damageSome(BlockModel& service) {
@@ -79,10 +76,9 @@ Task<> DiskFaults::damageSome(BlockModel& service) {
     for (u16 s = 0; s < cluster_.config.shards; s++)
         for (const BlockId& id : cluster_.spans->on(ShardId{s}, service.service))
             if (world_.random.oneIn(of)) service.damage(id, erases), damaged++;
-    if (damaged == 0) co_return Ok{};
+    if (damaged == 0) co_return;
     world_.count(erases ? "fault blocks lost by a disk" : "fault blocks corrupted by a disk");
     world_.tell("{} {} blocks={}", service.name, erases ? "loses" : "corrupts", damaged);
-    co_return Ok{};
 }
 
 Task<> DiskFaults::drainOne(BlockModel& service) {
@@ -96,16 +92,15 @@ Task<> DiskFaults::drainOne(BlockModel& service) {
         co_await rest(world_.random.between(100 * kMillisecond, 5 * kSecond));
         empty = co_await isEmpty(disk);
     }
-    if (admin_->dead) co_return Ok{};
+    if (admin_->dead) co_return;
     if (!empty || world_.random.oneIn(4)) {
         world_.count("a drain is cancelled");
         co_await set(disk, DiskState::kUp);
-        co_return Ok{};
+        co_return;
     }
     world_.count("a drained disk is removed");
     co_await set(disk, DiskState::kRemoved);
     if (!admin_->dead) service.loseDisk();
-    co_return Ok{};
 }
 
 // Until the registry has it so.
@@ -118,7 +113,6 @@ Task<> DiskFaults::set(BlockServiceId disk, DiskState state) {
         done = told.has_value();
         if (!done) co_await rest(kSecond);
     }
-    co_return Ok{};
 }
 
 // Every shard says so, as `skua admin remove` wants it. Who says it must be right.
@@ -151,7 +145,6 @@ Task<> DiskFaults::remove(BlockServiceId disk) {
         empty = co_await isEmpty(disk);
     }
     co_await set(disk, DiskState::kRemoved);
-    co_return Ok{};
 }
 
 } // namespace skua::sim

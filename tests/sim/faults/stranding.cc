@@ -12,7 +12,6 @@ constexpr u32 kBurst = 200;
 Task<> logOneEntry(ClientLife& life) {
     auto removed = co_await life.client.metadata.names.unlink(kRoot, "never-made");
     if (removed) life.world.fail("a name that was never made has been removed");
-    co_return Ok{};
 }
 
 bool mayLoseRows(Cluster& cluster, GroupId group) {
@@ -28,11 +27,11 @@ Task<> strandLeader(Cluster& cluster, ClientLife& life) {
     World& world = cluster.world;
     const GroupId group = groupOf(kRoot.shard());
     auto started = co_await life.client.start(10 * kMinute);
-    if (!started) co_return Ok{};
+    if (!started) co_return;
     do {
         Sleep nap(life.clock, 5 * kSecond);
         co_await nap;
-        if (life.dead) co_return Ok{};
+        if (life.dead) co_return;
         (void)co_await logOneEntry(life); // The client learns who leads.
     } while (!cluster.leaderOf(group) || !mayLoseRows(cluster, group));
 
@@ -50,7 +49,6 @@ Task<> strandLeader(Cluster& cluster, ClientLife& life) {
         leader.loseRows(group);
         cluster.stranded = {group, leader.store, cluster.world.now() + 2 * away};
     });
-    co_return Ok{};
 }
 
 } // namespace skua::sim

@@ -115,7 +115,6 @@ Task<> BlockLife::bury() {
         (*last)->burial_.reset();
         last->reset();
     });
-    co_return Ok{};
 }
 
 void BlockLife::receive(u32 from, bool from_server, net::Message message, Answer answer) {
@@ -254,7 +253,6 @@ Task<> BlockLife::presence() {
         auto pause = stop_.wait(clock_, world_.quiet ? kMinute : kSecond);
         (void)co_await pause;
     }
-    co_return Ok{};
 }
 
 Task<> BlockLife::garbage() {
@@ -267,7 +265,6 @@ Task<> BlockLife::garbage() {
         auto pause = stop_.wait(clock_, world_.quiet ? 5 * kMinute : 5 * kSecond);
         (void)co_await pause;
     }
-    co_return Ok{};
 }
 
 Task<> BlockLife::garbageOf(ShardId shard) {
@@ -275,12 +272,12 @@ Task<> BlockLife::garbageOf(ShardId shard) {
     take.service = model_.service;
     take.limit = 1000;
     const auto taken = co_await caller_.query(groupOf(shard), take);
-    if (!taken || dead_ || taken->blocks.empty()) co_return Ok{};
+    if (!taken || dead_ || taken->blocks.empty()) co_return;
     model_.cluster.busy(model_);
     // Erased and synced before it is said. A crash in between erases them again.
     Sleep sync(clock_, world_.random.between(kMillisecond, 20 * kMillisecond));
     co_await sync;
-    if (dead_) co_return Ok{};
+    if (dead_) co_return;
     for (const BlockId& id : taken->blocks) erase(id);
     world_.count("garbage erased");
     world_.tell("{} erases shard={} blocks={}", model_.name, shard.value, taken->blocks.size());
@@ -288,7 +285,6 @@ Task<> BlockLife::garbageOf(ShardId shard) {
     done.service = model_.service;
     done.blocks = taken->blocks;
     (void)co_await caller_.mutate(groupOf(shard), done);
-    co_return Ok{};
 }
 
 Task<> BlockLife::sweep() {
@@ -306,7 +302,6 @@ Task<> BlockLife::sweep() {
             (void)co_await ask(id, std::move(some));
         }
     }
-    co_return Ok{};
 }
 
 Task<> BlockLife::ask(ShardId shard, std::vector<BlockId> some) {
@@ -314,7 +309,7 @@ Task<> BlockLife::ask(ShardId shard, std::vector<BlockId> some) {
     request.service = model_.service;
     request.blocks = some;
     const auto reply = co_await caller_.query(groupOf(shard), request);
-    if (!reply || dead_ || reply->fates.size() != some.size()) co_return Ok{};
+    if (!reply || dead_ || reply->fates.size() != some.size()) co_return;
     for (std::size_t i = 0; i < some.size(); i++) {
         auto at = model_.blocks.find(some[i]);
         if (at == model_.blocks.end()) continue;
@@ -329,7 +324,6 @@ Task<> BlockLife::ask(ShardId shard, std::vector<BlockId> some) {
             erase(some[i]);
         }
     }
-    co_return Ok{};
 }
 
 void BlockLife::erase(const BlockId& id) {

@@ -25,7 +25,6 @@ Task<> BlockLife::repair() {
         auto pause = stop_.wait(clock_, any ? 20 * kMillisecond : world_.quiet ? kMinute : 3 * kSecond);
         (void)co_await pause;
     }
-    co_return Ok{};
 }
 
 std::vector<shard::RepairTaker> BlockLife::takers() const {
@@ -50,12 +49,11 @@ Task<bool> BlockLife::repairsOf(ShardId shard) {
 
 Task<> BlockLife::repairOne(shard::Repair task) {
     const auto done = co_await repairBlock(task);
-    if (dead_) co_return Ok{};
+    if (dead_) co_return;
     repairing_--;
     world_.tell("{} repairs content={} offset={} block={}: {}", model_.name, task.content.value, task.span.offset, task.index,
                 done ? "done" : done.error().message());
     if (!done) world_.count("a repair does not succeed");
-    co_return Ok{};
 }
 
 Task<Result<BlockId>> BlockLife::newBlock(ContentId content) {
@@ -160,7 +158,6 @@ Task<> BlockLife::scrub() {
             (void)co_await caller_.mutate(group, std::move(report));
         }
     }
-    co_return Ok{};
 }
 
 } // namespace skua::sim

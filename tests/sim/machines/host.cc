@@ -152,7 +152,6 @@ Task<> Host::bury() {
         if ((*last)->burial_ && (*last)->burial_->done()) (*last)->burial_.reset();
         last->reset();
     });
-    co_return Ok{};
 }
 
 void Host::receive(u32 from, bool from_server, net::Message message, Answer answer) {
@@ -435,11 +434,10 @@ void Host::dropSegments() {
 
 Task<> Host::call(GroupId group, GroupId to, std::string body, u64 token) {
     auto reply = co_await caller_.run(to, std::move(body), false);
-    if (dead_) co_return Ok{};
+    if (dead_) co_return;
     server_->heard(now(), group, token, reply, effects_);
     soon();
     machine_.cluster.busy(machine_);
-    co_return Ok{};
 }
 
 Task<> Host::tell(GroupId group, std::string address, std::string body, u64 token) {
@@ -448,13 +446,12 @@ Task<> Host::tell(GroupId group, std::string address, std::string body, u64 toke
     message.body = std::move(body);
     net::Address to{address};
     auto reply = co_await transport_.call(to, std::move(message), 10 * kSecond);
-    if (dead_) co_return Ok{};
+    if (dead_) co_return;
     Result<std::string> heard = Error(Code::Unavailable);
     if (reply) heard = reply->body;
     else heard = reply.error();
     server_->heard(now(), group, token, heard, effects_);
     soon();
-    co_return Ok{};
 }
 
 // These three as raft/process/shell.cc has them.
@@ -520,7 +517,6 @@ Task<> Host::presence() {
         auto due = leadsChanged_.wait(clock_, world_.quiet ? kMinute : kSecond);
         (void)co_await due;
     }
-    co_return Ok{};
 }
 
 } // namespace skua::sim

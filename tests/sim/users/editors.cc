@@ -31,7 +31,6 @@ void Editors::end() {
 Task<> Editors::pause(ClientLife& life, u64 most_ns) {
     auto wait = life.stop.wait(life.clock, world_.quiet ? kMinute : 1 + random_.below(most_ns));
     (void)co_await wait;
-    co_return Ok{};
 }
 
 Task<> Editors::makeFile(ClientLife& life) {
@@ -39,14 +38,13 @@ Task<> Editors::makeFile(ClientLife& life) {
     client::MemorySource nothing("");
     const client::PutOptions options;
     const auto made = co_await fs.putFile(fmt::format("/edited-{:x}", random_.next()), options, nothing);
-    if (!made || life.dead) co_return Ok{};
+    if (!made || life.dead) co_return;
     client::Edit fill;
     fill.inode = made->inode;
     fill.policy = policy_;
     fill.pieces.push_back({0, Buffer::copyOf(plain_)});
     const auto filled = co_await client::editFile(life.client, fill);
     if (filled) file_ = made->inode;
-    co_return Ok{};
 }
 
 client::Edit Editors::drawEdit(u32 number) {
@@ -66,17 +64,16 @@ client::Edit Editors::drawEdit(u32 number) {
 
 Task<> Editors::compare(ClientLife& life, u32 number) {
     auto opened = co_await life.client.metadata.contents.open(file_);
-    if (!opened) co_return Ok{};
+    if (!opened) co_return;
     client::FileReader reader(life.client, std::move(*opened));
     const auto pieces = co_await reader.pieces(0, plain_.size());
-    if (!pieces || life.dead) co_return Ok{};
+    if (!pieces || life.dead) co_return;
     std::string read;
     for (const Buffer& piece : *pieces) read += piece.view();
     for (u64 lane = number * kLane; lane < plain_.size(); lane += kEditors * kLane)
         if (read.size() != plain_.size() || read.compare(lane, kLane, plain_, lane, kLane) != 0)
             world_.fail(fmt::format("editor {} reads other bytes than it has written, in the lane at {}", number, lane));
     world_.count("an editor compares its file");
-    co_return Ok{};
 }
 
 Task<> Editors::keepFolding(std::shared_ptr<ClientLife> life) {
@@ -86,7 +83,6 @@ Task<> Editors::keepFolding(std::shared_ptr<ClientLife> life) {
         if (folded.code() == Code::Invalid) world_.fail("a fold is refused: " + folded.error().message());
         co_await pause(*life, 600 * kMillisecond);
     }
-    co_return Ok{};
 }
 
 Task<> Editors::work(std::shared_ptr<ClientLife> life, u32 number) {
@@ -110,7 +106,6 @@ Task<> Editors::work(std::shared_ptr<ClientLife> life, u32 number) {
         if (n % 4 == 3 && !life->dead) co_await compare(*life, number);
     }
     editing_--;
-    co_return Ok{};
 }
 
 } // namespace skua::sim

@@ -125,7 +125,7 @@ Task<> Worker::create(Life life, Arena& arena) {
     op.name = anyName(arena);
     op.mode = 0600 + static_cast<u32>(world_.random.below(0100));
     auto id = co_await life->client.metadata.reservations.take(op.dir.shard());
-    if (!id) co_return Ok{};
+    if (!id) co_return;
     shard::CommitFile commit;
     commit.dir = op.dir;
     commit.name = op.name;
@@ -134,7 +134,7 @@ Task<> Worker::create(Life life, Arena& arena) {
     commit.commit_mode = op.kind == Kind::kReplace ? shard::CommitMode::kReplace : shard::CommitMode::kCreate;
     commit.mode = op.mode;
     auto content = co_await fresh(life, *id, id->content(), &op.data);
-    if (!content || life->dead) co_return Ok{};
+    if (!content || life->dead) co_return;
     commit.content = std::move(*content);
     op.inode = commit.inode;
     op.content = commit.content.content.value;
@@ -156,7 +156,7 @@ Task<> Worker::create(Life life, Arena& arena) {
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) {
         if (!life->dead) co_await verify(life, arena, dir, name);
-        co_return Ok{};
+        co_return;
     }
     if (reply) {
         heard.names = {{"", inode}, {"replaced", reply->replaced}};
@@ -164,19 +164,18 @@ Task<> Worker::create(Life life, Arena& arena) {
         arena.learn(dir, name, inode);
     }
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 Task<> Worker::content(Life life, Arena& arena) {
     const InodeId inode = anyFile(arena);
-    if (inode.none()) co_return Ok{};
+    if (inode.none()) co_return;
     auto id = co_await life->client.metadata.reservations.take(inode.shard());
-    if (!id) co_return Ok{};
+    if (!id) co_return;
     Op op;
     op.kind = Kind::kSetContent;
     op.inode = inode;
     auto content = co_await fresh(life, *id, id->content(), &op.data);
-    if (!content || life->dead) co_return Ok{};
+    if (!content || life->dead) co_return;
     shard::SetContent set;
     set.inode = inode;
     set.reservation = id->reservation();
@@ -186,16 +185,15 @@ Task<> Worker::content(Life life, Arena& arena) {
     auto reply = co_await life->client.metadata.contents.setContent(std::move(set), InodeId());
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
-    if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
+    if (took(life, arena, number, error, heard) == Took::kNothing) co_return;
     if (reply) heard.detail = textOf(*reply);
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 // Opens, then puts something in, at the end, or cuts.
 Task<> Worker::edit(Life life, Arena& arena) {
     const InodeId inode = anyFile(arena);
-    if (inode.none()) co_return Ok{};
+    if (inode.none()) co_return;
     Op look;
     look.kind = Kind::kOpen;
     look.inode = inode;
@@ -204,16 +202,16 @@ Task<> Worker::edit(Life life, Arena& arena) {
     auto open = co_await life->client.metadata.contents.open(inode);
     Heard first;
     const Error* none = open ? nullptr : &open.error();
-    if (took(life, arena, looked, none, first) == Took::kNothing) co_return Ok{};
+    if (took(life, arena, looked, none, first) == Took::kNothing) co_return;
     if (open) first.detail = textOf(open->attributes) + " " + show(dataOf(*open));
     hear(arena, looked, first);
     if (!open) {
         arena.forget(inode);
-        co_return Ok{};
+        co_return;
     }
     remember(*open, asked);
     auto id = co_await life->client.metadata.reservations.take(inode.shard());
-    if (!id) co_return Ok{};
+    if (!id) co_return;
     const ContentId content = open->attributes.content;
     shard::EditContent edit;
     edit.inode = inode;
@@ -240,7 +238,7 @@ Task<> Worker::edit(Life life, Arena& arena) {
         shard::SpanWithProofs s = hole(old.offset, old.bytes());
         if (!world_.random.oneIn(3) && old.bytes() <= 2 * kPage) {
             auto made = co_await span(life, *id, content, old.offset, old.bytes());
-            if (!made) co_return Ok{};
+            if (!made) co_return;
             s = std::move(*made);
         }
         edit.spans.push_back(std::move(s));
@@ -249,13 +247,13 @@ Task<> Worker::edit(Life life, Arena& arena) {
         shard::SpanWithProofs s = hole(from, 1 + world_.random.below(5'000));
         if (!world_.random.oneIn(4)) {
             auto made = co_await span(life, *id, content, from, 0);
-            if (!made) co_return Ok{};
+            if (!made) co_return;
             s = std::move(*made);
         }
         edit.size = s.span.end();
         edit.spans.push_back(std::move(s));
     }
-    if (life->dead) co_return Ok{};
+    if (life->dead) co_return;
     if (!op.data.in_line) {
         op.data.size = edit.size;
         for (const auto& s : edit.spans) op.data.pieces.push_back({s.span.offset, s.span.bytes(), tagOf(s.span)});
@@ -264,10 +262,9 @@ Task<> Worker::edit(Life life, Arena& arena) {
     auto reply = co_await life->client.metadata.contents.edit(std::move(edit));
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
-    if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
+    if (took(life, arena, number, error, heard) == Took::kNothing) co_return;
     if (reply) heard.detail = textOf(reply->attributes);
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 // What is read now can be read for half an hour, whatever happens to the file. `asked`: when the answer cannot have been older.

@@ -41,7 +41,6 @@ Task<> Intruder::tryOne(ClientLife& life) {
     for (const InodeId inode : known)
         if (answer && inode != volume_ && answer->contains(wire::encode(inode)))
             cluster_.world.fail(fmt::format("request {} tells the intruder of inode {:x}", int{body[0]}, inode.value));
-    co_return Ok{};
 }
 
 Task<> Intruder::work(std::shared_ptr<ClientLife> life) {
@@ -53,7 +52,6 @@ Task<> Intruder::work(std::shared_ptr<ClientLife> life) {
         auto pause = life->stop.wait(life->clock, cluster_.world.quiet ? kMinute : 1 + any_.random().below(100 * kMillisecond));
         (void)co_await pause;
     }
-    co_return Ok{};
 }
 
 } // namespace skua::sim

@@ -34,7 +34,6 @@ void Lockers::live(u32 number) {
 Task<> Lockers::rest(Life life, u64 ns) {
     auto wait = life->stop.wait(life->clock, ns);
     (void)co_await wait;
-    co_return Ok{};
 }
 
 Task<> Lockers::makeFiles(ClientLife& life) {
@@ -54,7 +53,6 @@ Task<> Lockers::makeFiles(ClientLife& life) {
         if (made) files_.push_back(made->attributes.inode);
     }
     making_ = false;
-    co_return Ok{};
 }
 
 Task<> Lockers::work(Life life, u32 number) {
@@ -70,7 +68,6 @@ Task<> Lockers::work(Life life, u32 number) {
         const u64 pause = random_.below(3 * kSecond);
         co_await rest(life, pause);
     }
-    co_return Ok{};
 }
 
 void Lockers::got(const Life& life, u32 number, InodeId file) {
@@ -97,10 +94,10 @@ Task<> Lockers::take(Life life, u32 number, InodeId file) {
     }
     lock.type = LockType::kExclusive;
     auto taken = co_await locks.set(file, lock);
-    if (life->dead) co_return Ok{};
+    if (life->dead) co_return;
     if (!taken) {
         if (taken.code() == Code::LockLost) locks.forget(file);
-        co_return Ok{};
+        co_return;
     }
     world_.count("a file is locked");
     world_.tell("locker {} has file={:x}", number, file.value);
@@ -119,15 +116,15 @@ Task<> Lockers::take(Life life, u32 number, InodeId file) {
             world_.after(1 + random_.below(20 * kSecond), [this, number] { live(number); });
             const u64 no_more = kMinute;
             co_await rest(life, no_more);
-            co_return Ok{};
+            co_return;
         }
         const u64 pause = random_.below(5 * kSecond);
         co_await rest(life, pause);
-        if (life->dead) co_return Ok{};
+        if (life->dead) co_return;
         (void)co_await locks.sure(file);
         lost = !locks.lost(file).empty();
     }
-    if (life->dead) co_return Ok{};
+    if (life->dead) co_return;
     if (holders_[file].life == life) holders_[file] = {};
     if (lost) {
         world_.count("a client hears that its lock has ended");
@@ -135,13 +132,12 @@ Task<> Lockers::take(Life life, u32 number, InodeId file) {
         set.inode = file;
         const auto refused = co_await life->client.metadata.contents.setContent(set, InodeId());
         if (refused || refused.code() == Code::Invalid) world_.fail("what was written under a lost lock is not refused as such");
-        if (life->dead) co_return Ok{};
+        if (life->dead) co_return;
         locks.forget(file);
-        co_return Ok{};
+        co_return;
     }
     lock.type = LockType::kNone;
     (void)co_await locks.set(file, lock);
-    co_return Ok{};
 }
 
 } // namespace skua::sim

@@ -7,7 +7,7 @@ namespace skua::sim {
 
 // What came of it? Reads tell the checker.
 Task<> Worker::verify(Life life, Arena& arena, InodeId dir, std::string name) {
-    if (world_.random.oneIn(4)) co_return Ok{};
+    if (world_.random.oneIn(4)) co_return;
     Op op;
     op.kind = Kind::kLookup;
     op.dir = dir;
@@ -16,14 +16,13 @@ Task<> Worker::verify(Life life, Arena& arena, InodeId dir, std::string name) {
     auto reply = co_await life->client.metadata.inodes.lookup(dir, name);
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
-    if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
+    if (took(life, arena, number, error, heard) == Took::kNothing) co_return;
     if (reply) {
         heard.names = {{"", reply->inode}};
         heard.detail = textOf(reply->attributes);
         arena.learn(dir, name, reply->inode);
     }
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 Task<> Worker::names(Life life, Arena& arena) {
@@ -95,7 +94,6 @@ Task<> Worker::names(Life life, Arena& arena) {
     }
     if (what == Took::kAnswer) hear(arena, number, heard);
     else if (!life->dead) co_await verify(life, arena, dir, name);
-    co_return Ok{};
 }
 
 Task<> Worker::moves(Life life, Arena& arena, bool exchange) {
@@ -132,14 +130,14 @@ Task<> Worker::moves(Life life, Arena& arena, bool exchange) {
         auto there = co_await m.inodes.lookup(dir, name);
         const Error* error = there ? nullptr : &there.error();
         Heard seen;
-        if (took(life, arena, looked, error, seen) == Took::kNothing) co_return Ok{};
+        if (took(life, arena, looked, error, seen) == Took::kNothing) co_return;
         if (there) {
             seen.names = {{"", there->inode}};
             seen.detail = textOf(there->attributes);
             arena.learn(dir, name, there->inode);
         }
         hear(arena, looked, seen);
-        if (!there) co_return Ok{};
+        if (!there) co_return;
         op.inode = there->inode;
         flags.no_replace = op.flag = world_.random.oneIn(4);
         flags.hold = world_.random.oneIn(4);
@@ -154,20 +152,19 @@ Task<> Worker::moves(Life life, Arena& arena, bool exchange) {
     arena.moving--;
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) {
-        if (life->dead) co_return Ok{};
+        if (life->dead) co_return;
         co_await verify(life, arena, dir, name);
-        if (life->dead) co_return Ok{};
+        if (life->dead) co_return;
         co_await verify(life, arena, dir2, name2);
-        co_return Ok{};
+        co_return;
     }
     if (reply && !exchange) heard.names = {{"replaced", *reply}};
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 Task<> Worker::link(Life life, Arena& arena) {
     const InodeId inode = anyFile(arena);
-    if (inode.none()) co_return Ok{};
+    if (inode.none()) co_return;
     Op op;
     op.kind = Kind::kLink;
     op.dir = anyDir(arena);
@@ -181,11 +178,10 @@ Task<> Worker::link(Life life, Arena& arena) {
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) {
         if (!life->dead) co_await verify(life, arena, dir, name);
-        co_return Ok{};
+        co_return;
     }
     if (reply) heard.names = {{"", inode}};
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 Task<> Worker::reads(Life life, Arena& arena) {
@@ -200,7 +196,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         const InodeId dir = anyDir(arena);
         const std::string name = anyName(arena);
         co_await verify(life, arena, dir, name);
-        co_return Ok{};
+        co_return;
     }
     if (which < 4) {
         op.kind = Kind::kReadDir;
@@ -210,7 +206,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         auto reply = co_await m.inodes.readDir(dir, 0, 4096, false);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
-        if (what == Took::kNothing) co_return Ok{};
+        if (what == Took::kNothing) co_return;
         if (reply) {
             for (const auto& e : reply->entries) {
                 heard.names.emplace_back(e.name, e.inode);
@@ -228,7 +224,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         auto reply = co_await m.inodes.readLink(inode);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
-        if (what == Took::kNothing) co_return Ok{};
+        if (what == Took::kNothing) co_return;
         if (reply) heard.detail = *reply;
         else arena.forget(inode);
     } else if (which == 5 && !file.none()) {
@@ -238,7 +234,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         auto reply = co_await m.inodes.getAttr(file);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
-        if (what == Took::kNothing) co_return Ok{};
+        if (what == Took::kNothing) co_return;
         if (reply) heard.detail = textOf(*reply);
         else arena.forget(file);
     } else if (!file.none()) {
@@ -249,7 +245,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         auto reply = co_await m.contents.open(file);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
-        if (what == Took::kNothing) co_return Ok{};
+        if (what == Took::kNothing) co_return;
         if (reply) {
             heard.detail = textOf(reply->attributes) + " " + show(dataOf(*reply));
             remember(*reply, asked);
@@ -258,13 +254,12 @@ Task<> Worker::reads(Life life, Arena& arena) {
         }
     }
     if (what == Took::kAnswer) hear(arena, number, heard);
-    co_return Ok{};
 }
 
 Task<> Worker::attributes(Life life, Arena& arena) {
     client::Metadata& m = life->client.metadata;
     const InodeId inode = anyFile(arena);
-    if (inode.none()) co_return Ok{};
+    if (inode.none()) co_return;
     Op op;
     op.inode = inode;
     Heard heard;
@@ -303,7 +298,6 @@ Task<> Worker::attributes(Life life, Arena& arena) {
         what = took(life, arena, number, error, heard);
     }
     if (what == Took::kAnswer) hear(arena, number, heard);
-    co_return Ok{};
 }
 
 // Brings back what a directory's past has, or ends its retention.
@@ -316,7 +310,7 @@ Task<> Worker::past(Life life, Arena& arena) {
         entry = arena.bringing->second;
     } else {
         auto list = co_await m.past.list(dir);
-        if (life->dead || !list || list->empty()) co_return Ok{};
+        if (life->dead || !list || list->empty()) co_return;
         entry = (*list)[world_.random.oneIn(2) ? 0 : world_.random.below(list->size())];
     }
     Op op;
@@ -331,7 +325,7 @@ Task<> Worker::past(Life life, Arena& arena) {
         auto reply = co_await m.past.purgeEntry(dir, entry.name, entry.until);
         const Error* error = reply ? nullptr : &reply.error();
         if (took(life, arena, number, error, heard) == Took::kAnswer) hear(arena, number, heard);
-        co_return Ok{};
+        co_return;
     }
     op.kind = entry.inode.isDirectory() ? Kind::kUndeleteDir : Kind::kUndelete;
     op.dir2 = entry.inode.isDirectory() ? anyDir(arena) : dir;
@@ -345,28 +339,27 @@ Task<> Worker::past(Life life, Arena& arena) {
     const Error* error = reply ? nullptr : &reply.error();
     if (took(life, arena, number, error, heard) == Took::kNothing) {
         if (!life->dead) co_await verify(life, arena, to, name);
-        co_return Ok{};
+        co_return;
     }
     if (reply) {
         heard.names = {{"", *reply}};
         arena.learn(to, name, *reply);
     }
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 Task<> Worker::pastContents(Life life, Arena& arena) {
     const InodeId inode = anyFile(arena);
-    if (inode.none()) co_return Ok{};
+    if (inode.none()) co_return;
     client::Metadata& m = life->client.metadata;
     shard::PastContents ask{inode};
     const u64 looked = world_.now();
     auto list = co_await m.caller.query(groupOf(inode.shard()), ask);
-    if (life->dead || !list || list->contents.empty()) co_return Ok{};
+    if (life->dead || !list || list->contents.empty()) co_return;
     const shard::PastContent past = list->contents[world_.random.below(list->contents.size())];
     if (world_.random.oneIn(3)) {
         (void)co_await m.past.purgeContent(inode, past.until);
-        co_return Ok{};
+        co_return;
     }
     Op op;
     op.kind = Kind::kRestore;
@@ -377,10 +370,9 @@ Task<> Worker::pastContents(Life life, Arena& arena) {
     auto reply = co_await m.past.restoreContent(inode, past.until, InodeId());
     Heard heard;
     const Error* error = reply ? nullptr : &reply.error();
-    if (took(life, arena, number, error, heard) == Took::kNothing) co_return Ok{};
+    if (took(life, arena, number, error, heard) == Took::kNothing) co_return;
     if (reply) heard.detail = textOf(*reply);
     hear(arena, number, heard);
-    co_return Ok{};
 }
 
 // What changes nothing that the model knows.
@@ -403,7 +395,6 @@ Task<> Worker::other(Life life, Arena& arena) {
             (void)co_await m.past.versions(dir, name);
         }
     }
-    co_return Ok{};
 }
 
 } // namespace skua::sim

@@ -52,7 +52,6 @@ void Photographers::end() {
 Task<> Photographers::pause(u64 most_ns) {
     auto wait = life_->stop.wait(life_->clock, world_.quiet ? kMinute : 1 + random_.below(most_ns));
     (void)co_await wait;
-    co_return Ok{};
 }
 
 Task<Result<>> Photographers::makeDirectory(std::string path) {
@@ -83,7 +82,6 @@ Task<> Photographers::count() {
         const auto made = co_await fs_.symlink(path, path, root);
         if (made || made.code() == Code::Exists) counted_++;
     }
-    co_return Ok{};
 }
 
 Task<> Photographers::move() {
@@ -92,7 +90,6 @@ Task<> Photographers::move() {
         const auto moved = co_await fs_.rename(from, to);
         if (moved || moved.code() == Code::NotFound) movedTo_++;
     }
-    co_return Ok{};
 }
 
 void Photographers::judgeRace(const test::Tree& snapshot, u32 counted_before) const {
@@ -107,7 +104,6 @@ void Photographers::judgeRace(const test::Tree& snapshot, u32 counted_before) co
 Task<> Photographers::stepInto(test::Tree tree, Result<>& outcome) {
     co_await pause(20 * kMillisecond);
     outcome = co_await diary_.step(std::move(tree));
-    co_return Ok{};
 }
 
 Task<Result<test::Tree>> Photographers::read(client::VolumeRef volume, std::string name) {
@@ -206,7 +202,6 @@ Task<> Photographers::work() {
         co_await pause(100 * kMillisecond);
     }
     working_ = false;
-    co_return Ok{};
 }
 
 Task<Result<>> Photographers::concludeNow() {
@@ -225,7 +220,6 @@ Task<> Photographers::concludeInto(std::optional<Result<>>& outcome) {
     const auto mapped = co_await life_->client.cluster.refresh(); // Block servers may have moved during the night.
     if (mapped) outcome = co_await concludeNow();
     else outcome = mapped.error();
-    co_return Ok{};
 }
 
 void Photographers::conclude() {

@@ -10,19 +10,16 @@ constexpr client::Owner kTenantOwner{1, 1};
 Task<> doze(ClientLife& life, u64 ns) {
     auto wait = life.stop.wait(life.clock, ns);
     (void)co_await wait;
-    co_return Ok{};
 }
 
 Task<> countIfMoved(ClientLife& life, cdc::Rename rename, u32& moved) {
     const auto done = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, rename);
     moved += done.has_value();
-    co_return Ok{};
 }
 
 Task<> removeNothing(ClientLife& life, InodeId dir) {
     const std::string absent = "absent";
     (void)co_await life.client.metadata.names.unlink(dir, absent);
-    co_return Ok{};
 }
 
 void evict(const std::weak_ptr<ClientLife>& tenant) {
@@ -88,7 +85,6 @@ Task<> Tenants::work(std::shared_ptr<ClientLife> life, Tenant& me) {
         }
         co_await doze(*life, random_.below(2 * kSecond));
     }
-    co_return Ok{};
 }
 
 void Tenants::mishap(ClientLife& life, Tenant& me) {
@@ -107,34 +103,33 @@ Task<> Tenants::fill(ClientLife& life, Tenant& me) {
     const std::string name = fmt::format("room-{}", ++names_);
     // Not Metadata::mkdir: it asks the registry for the level, and here only the groups know it.
     const auto id = co_await metadata.reservations.take(home_.shard());
-    if (!id) co_return Ok{};
+    if (!id) co_return;
     const InodeId dir = InodeId::make(InodeType::kDirectory, id->counter | InodeId::kByShard, home_.shard());
     const shard::MakeDirHere request{home_, name, id->reservation(), dir, 0755, 1, 1};
     const auto made = co_await metadata.leases.mutate(groupOf(dir.shard()), request);
-    if (!made || !metadata.leases.holds(dir)) co_return Ok{};
+    if (!made || !metadata.leases.holds(dir)) co_return;
     world_.count("a directory is leased");
     Room& room = rooms_.emplace_back(Room{dir, &me});
     const u64 losses = me.losses, count = random_.below(40);
     while (room.made < count && me.losses == losses && !life.dead) {
         const std::string next = std::to_string(room.made);
         const auto link = co_await metadata.names.symlink(room.dir, next, name, kTenantOwner);
-        if (!link || life.dead) co_return Ok{};
+        if (!link || life.dead) co_return;
         room.made++;
         mishap(life, me);
         co_await doze(life, 1 + random_.below(60 * kMillisecond));
     }
     const auto synced = co_await metadata.leases.settle(room.dir.shard());
-    if (!synced || me.losses != losses) co_return Ok{};
+    if (!synced || me.losses != losses) co_return;
     if (room.incomplete) world_.fail("a visitor has missed names that the holder of the lease had made before");
     room.durable = room.made;
-    co_return Ok{};
 }
 
 Task<> Tenants::visit(ClientLife& life, Tenant& me, Room& room) {
-    if (room.holder == &me) co_return Ok{};
+    if (room.holder == &me) co_return;
     const Room before = room;
     const auto listed = co_await life.client.metadata.inodes.readDir(room.dir, 0, 100);
-    if (!listed) co_return Ok{};
+    if (!listed) co_return;
     world_.count("a client looks into a directory that another one has leased");
     if (const auto holder = room.holder->life.lock(); holder && holder->client.metadata.leases.holdsNew(room.dir))
         world_.fail("a client has listed a directory while another one relies on its lease");
@@ -146,7 +141,6 @@ Task<> Tenants::visit(ClientLife& life, Tenant& me, Room& room) {
     if (count < before.durable) world_.fail("names are gone that were seen or synced");
     room.durable = std::max(room.durable, count);
     room.incomplete = room.incomplete || count < before.made;
-    co_return Ok{};
 }
 
 Task<> Tenants::useHall(ClientLife& life, Tenant& me) {
@@ -154,14 +148,13 @@ Task<> Tenants::useHall(ClientLife& life, Tenant& me) {
         const cdc::MakeDir make{home_, fmt::format("hall-{}", ++names_), 0755, 1, 1};
         const auto made = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, make);
         if (made) halls_.push_back({made->made.inode});
-        co_return Ok{};
+        co_return;
     }
     Hall& hall = halls_[halls_.size() - 1 - random_.below(std::min<u64>(halls_.size(), 3))];
     // A visit before the lease keeps the shard from granting it, so those are rare.
     if (!hall.writer && !random_.oneIn(4)) co_await rearrange(life, me, hall);
     else if (random_.oneIn(5)) co_await passThrough(life, hall);
     else if (hall.leased || random_.oneIn(10)) co_await inspect(life, hall);
-    co_return Ok{};
 }
 
 Task<> Tenants::rearrange(ClientLife& life, Tenant& me, Hall& hall) {
@@ -177,21 +170,20 @@ Task<> Tenants::rearrange(ClientLife& life, Tenant& me, Hall& hall) {
     co_await burst.all();
     for (u64 steps = 20 + random_.below(60); steps > 0; steps--) {
         const auto done = co_await changeOneName(life, hall);
-        if (life.dead || me.losses != hall.losses) co_return Ok{};
+        if (life.dead || me.losses != hall.losses) co_return;
         if (done.code() == Code::Exists || done.code() == Code::NotFound)
             world_.fail("the only writer of a directory finds other names than it has left: " + done.error().message());
-        if (!done) co_return Ok{};
+        if (!done) co_return;
         if (leases.holds(hall.dir) && !std::exchange(hall.leased, true)) world_.count("an existing directory is leased");
         if (!hall.leased) continue; // Only a burst of changes asks for the lease.
         mishap(life, me);
         co_await doze(life, 1 + random_.below(60 * kMillisecond));
     }
     const auto synced = co_await leases.settle(hall.dir.shard());
-    if (!synced || life.dead || me.losses != hall.losses) co_return Ok{};
+    if (!synced || life.dead || me.losses != hall.losses) co_return;
     if (hall.incomplete) world_.fail("a visitor has missed changes that the writer of a directory had made before");
     hall.durable = hall.made;
     hall.writer = nullptr;
-    co_return Ok{};
 }
 
 Task<Result<>> Tenants::changeOneName(ClientLife& life, Hall& hall) {
@@ -223,7 +215,7 @@ Task<> Tenants::inspect(ClientLife& life, Hall& hall) {
     const u64 made = hall.made, durable = hall.durable;
     const auto listed = co_await life.client.metadata.inodes.readDir(hall.dir, 0, 1000);
     // A writer that has been told of a loss may have gone on with the next change.
-    if (!listed || (hall.writer && hall.writer->losses != hall.losses)) co_return Ok{};
+    if (!listed || (hall.writer && hall.writer->losses != hall.losses)) co_return;
     Names seen;
     for (const shard::DirEntry& entry : listed->entries)
         if (!entry.inode.isDirectory()) seen.insert(entry.name);
@@ -234,21 +226,19 @@ Task<> Tenants::inspect(ClientLife& life, Hall& hall) {
     if (from(durable) == hall.states.size())
         world_.fail("an existing directory has no prefix of its changes, or less than was seen");
     hall.durable = std::max(hall.durable, from(durable));
-    if (from(made) < hall.states.size()) co_return Ok{};
+    if (from(made) < hall.states.size()) co_return;
     if (!hall.writer) world_.fail("a visitor has missed changes that were synced since");
     hall.incomplete = true;
-    co_return Ok{};
 }
 
 // The coordinator's steps may be admitted before a lease is granted, and applied afterwards.
 Task<> Tenants::passThrough(ClientLife& life, Hall& hall) {
     const cdc::MakeDir make{hall.dir, fmt::format("guest-{}", ++names_), 0755, 1, 1};
     const auto made = co_await life.client.metadata.leases.mutate(kCoordinatorGroup, make);
-    if (!made) co_return Ok{};
+    if (!made) co_return;
     const cdc::Rename leave{hall.dir, make.name, home_, make.name, made->made.inode, false};
     const auto left = co_await life.client.metadata.leases.mutate(kCoordinatorGroup, leave);
     if (left.code() == Code::NotFound) world_.fail("a lease has made the coordinator lose a name");
-    co_return Ok{};
 }
 
 // Each goes below a child of the other, so that the two renames share no name and no directory.
@@ -257,12 +247,12 @@ Task<> Tenants::moveCrosswise(ClientLife& life) {
     for (std::size_t i = 0; i < 2; i++) {
         cdc::MakeDir make{home_, fmt::format("crossed-{}", ++names_), 0755, 1, 1};
         const auto top = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, make);
-        if (!top) co_return Ok{};
+        if (!top) co_return;
         renames[i].from_dir = home_;
         renames[i].from_name = renames[i].to_name = make.name;
         renames[i].moved = make.dir = top->made.inode;
         const auto child = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, make);
-        if (!child) co_return Ok{};
+        if (!child) co_return;
         renames[1 - i].to_dir = child->made.inode;
     }
     u32 moved = 0;
@@ -270,7 +260,6 @@ Task<> Tenants::moveCrosswise(ClientLife& life) {
     for (const cdc::Rename& rename : renames) both.spawn(countIfMoved(life, rename, moved));
     co_await both.all();
     if (moved == 2) world_.fail("two directories were moved into each other");
-    co_return Ok{};
 }
 
 Task<> Tenants::watch(ClientLife& life, Tenant& me) {
@@ -278,7 +267,7 @@ Task<> Tenants::watch(ClientLife& life, Tenant& me) {
     // The coordinator makes both directories, so the shard does not take the second one for this client's own change.
     cdc::MakeDir make{home_, fmt::format("watched-{}", ++names_), 0755, 1, 1};
     const auto made = co_await metadata.caller.mutate(kCoordinatorGroup, make);
-    if (!made) co_return Ok{};
+    if (!made) co_return;
     make.dir = me.watched = made->made.inode;
     const client::Watches::Asking keeps_watching(metadata.watches, me.watched.shard());
     co_await doze(life, 2 * kSecond); // the watch begins with a gap
@@ -286,13 +275,12 @@ Task<> Tenants::watch(ClientLife& life, Tenant& me) {
     const auto looked = co_await metadata.inodes.getAttr(me.watched);
     co_await doze(life, random_.below(15 * kSecond));
     const auto changed = co_await metadata.caller.mutate(kCoordinatorGroup, make);
-    if (!looked || !changed || world_.now() > begun + 20 * kSecond) co_return Ok{};
+    if (!looked || !changed || world_.now() > begun + 20 * kSecond) co_return;
     world_.count("a watched directory has changed");
     for (int polls = 0; me.notices == notices && !life.dead; polls += metadata.watches.alive(me.watched.shard())) {
         if (polls == 3) world_.fail("a watch is alive, and has missed a change");
         co_await doze(life, 10 * kSecond);
     }
-    co_return Ok{};
 }
 
 } // namespace skua::sim

@@ -36,7 +36,6 @@ void Uploaders::end() {
 Task<> Uploaders::pause(ClientLife& life) {
     auto wait = life.stop.wait(life.clock, world_.quiet ? kMinute : 1 + random_.below(100 * kMillisecond));
     (void)co_await wait;
-    co_return Ok{};
 }
 
 Task<> Uploaders::addPart(ClientLife& life) {
@@ -47,7 +46,6 @@ Task<> Uploaders::addPart(ClientLife& life) {
     const auto number = static_cast<u32>(1 + random_.below(kPartsEach));
     const auto added = co_await uploads.addPart(*upload_, number, bytes.size(), source, sums);
     if (added.code() == Code::Invalid && !life.dead) world_.fail("a part is refused: " + added.error().message());
-    co_return Ok{};
 }
 
 Task<Result<>> Uploaders::compare(ClientLife& life, InodeId file, std::string expected) {
@@ -94,7 +92,6 @@ Task<Result<>> Uploaders::uploadOne(ClientLife& life, std::string name) {
 Task<> Uploaders::restore(ClientLife& life, client::Version gone, std::string name, u32& restored) {
     const auto back = co_await life.client.metadata.past.undelete(dir_, gone.name, gone.until, gone.inode, dir_, name);
     if (back && ++restored > 1) world_.fail("a removed directory has come back under two names");
-    co_return Ok{};
 }
 
 // The coordinator's steps change the index, too. Of two that restore the same directory, only one may succeed.
@@ -130,7 +127,6 @@ Task<> Uploaders::lead(std::shared_ptr<ClientLife> life) {
         co_await pause(*life);
     }
     upload_.reset();
-    co_return Ok{};
 }
 
 Task<> Uploaders::makeNames(ClientLife& life, u32 first) {
@@ -139,7 +135,6 @@ Task<> Uploaders::makeNames(ClientLife& life, u32 first) {
         const std::string name = std::to_string(n);
         (void)co_await life.client.metadata.names.symlink(dir_, name, name, root);
     }
-    co_return Ok{};
 }
 
 Task<> Uploaders::help(std::shared_ptr<ClientLife> life) {
@@ -159,7 +154,6 @@ Task<> Uploaders::help(std::shared_ptr<ClientLife> life) {
         if (!std::ranges::is_sorted(listed->entries, {}, &client::KeyEntry::key)) world_.fail("a listing is out of order");
         if (listed->entries.size() > shard::order::kMostSorted) world_.count("a directory is listed by its index");
     }
-    co_return Ok{};
 }
 
 } // namespace skua::sim

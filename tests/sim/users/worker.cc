@@ -72,7 +72,6 @@ Task<> ClientLife::bury() {
         burial.reset();
         self.reset();
     });
-    co_return Ok{};
 }
 
 // --- a worker ----------------------------------------------------------------------------------------------------
@@ -150,7 +149,6 @@ Task<> Worker::nap(Life life, u64 ns) {
     auto wait = life->stop.wait(life->clock, ns);
     (void)co_await wait;
     if (is_long) wakes(until, number);
-    co_return Ok{};
 }
 
 // Until there is something to do.
@@ -161,18 +159,16 @@ Task<> Worker::idles(Life life) {
         (void)co_await wait;
     }
     wakes(~0ull, number);
-    co_return Ok{};
 }
 
 Task<> Worker::work(Life life) {
     for (bool started = false; !started;) {
         auto start = co_await life->client.start(10 * kMinute);
-        if (life->dead) co_return Ok{};
+        if (life->dead) co_return;
         started = start.has_value();
         if (!started && crew_.strict) world_.fail("nothing fails any more, and a client found no registry within 10 minutes");
     }
     for (u32 i = 0; i < hands; i++) life->tasks.spawn(hand(life));
-    co_return Ok{};
 }
 
 Task<> Worker::hand(Life life) {
@@ -180,7 +176,6 @@ Task<> Worker::hand(Life life) {
     world_.quiet = false;
     co_await handWork(life);
     crew_.awake--;
-    co_return Ok{};
 }
 
 Task<> Worker::handWork(Life life) {
@@ -218,7 +213,6 @@ Task<> Worker::handWork(Life life) {
         if (!crew_.strict && crew_.rests_long && world_.random.oneIn(30)) rest = world_.random.below(20 * kSecond);
         (void)co_await nap(life, rest);
     }
-    co_return Ok{};
 }
 
 // What a seed's workers are fond of: of everything, of directories that move, of links between shards, of contents.
@@ -236,18 +230,54 @@ Task<> Worker::one(Life life, Arena& arena) {
     for (u64 at = world_.random.below(all); at >= fond[which]; which++) at -= fond[which];
     if (arena.bringing && world_.random.oneIn(4)) which = 9;
     switch (which) {
-        case 0: co_return co_await create(life, arena);
-        case 1: co_return co_await content(life, arena);
-        case 2: co_return co_await edit(life, arena);
-        case 3: co_return co_await names(life, arena);
-        case 4: co_return co_await moves(life, arena, false);
-        case 5: co_return co_await moves(life, arena, true);
-        case 6: co_return co_await link(life, arena);
-        case 7: co_return co_await reads(life, arena);
-        case 8: co_return co_await attributes(life, arena);
-        case 9: co_return co_await past(life, arena);
-        case 10: co_return co_await pastContents(life, arena);
-        default: co_return co_await other(life, arena);
+        case 0: {
+            co_await create(life, arena);
+            co_return;
+        }
+        case 1: {
+            co_await content(life, arena);
+            co_return;
+        }
+        case 2: {
+            co_await edit(life, arena);
+            co_return;
+        }
+        case 3: {
+            co_await names(life, arena);
+            co_return;
+        }
+        case 4: {
+            co_await moves(life, arena, false);
+            co_return;
+        }
+        case 5: {
+            co_await moves(life, arena, true);
+            co_return;
+        }
+        case 6: {
+            co_await link(life, arena);
+            co_return;
+        }
+        case 7: {
+            co_await reads(life, arena);
+            co_return;
+        }
+        case 8: {
+            co_await attributes(life, arena);
+            co_return;
+        }
+        case 9: {
+            co_await past(life, arena);
+            co_return;
+        }
+        case 10: {
+            co_await pastContents(life, arena);
+            co_return;
+        }
+        default: {
+            co_await other(life, arena);
+            co_return;
+        }
     }
 }
 

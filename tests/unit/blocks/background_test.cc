@@ -22,7 +22,6 @@ struct BackgroundTest : testing::Test {
             background.done();
             worked++;
         }
-        co_return Ok{};
     }
     Task<> useByClients() {
         while (!stop) {
@@ -30,7 +29,6 @@ struct BackgroundTest : testing::Test {
             Sleep pause(clock, 100 * kMillisecond);
             co_await pause;
         }
-        co_return Ok{};
     }
     // How often something is done in 10 seconds, by `workers` at the same time.
     u64 doneBy(u32 workers) {

@@ -17,7 +17,6 @@ struct Reading : testing::Test {
         const auto pages = co_await w.store->reader().read(blockId(n), offset, length, shared);
         right = right && pages && pages->data.view() == expected[n].view().substr(offset, length) &&
                 firstBadPage(blockId(n), offset / kPage, pages->data.data(), pages->sums) == length / kPage;
-        co_return Ok{};
     }
     bool read(u32 n, u32 offset, u32 length) {
         bool right = true;

@@ -52,7 +52,6 @@ Task<> writeAndErase(Store& store, Promises& promises, u32 first, u32 end, Rando
             promises[victim] = Promise::kAbsent;
         }
     }
-    co_return Ok{};
 }
 
 Task<> runWriters(World& w, Promises& promises, u32 first, u32 end, u64 seed) {
@@ -61,7 +60,6 @@ Task<> runWriters(World& w, Promises& promises, u32 first, u32 end, u64 seed) {
         writers.spawn(writeAndErase(*w.store, promises, n, end, Random(seed * kBlocks + n)));
     co_await writers.all();
     co_await sleepFor(*w.ring, 150 * kMillisecond); // the idle disk compacts
-    co_return Ok{};
 }
 
 // Returns the first broken promise, or nothing.
@@ -175,7 +173,6 @@ TEST_F(PowerCut, CommitsThatComeTogetherShareOneSync) {
             const Buffer data = bytesOf(n, kPage);
             const std::vector<u64> sums = sumsOf(blockId(n), data, 0, kPage);
             (void)co_await store.writer().write(blockId(n), sumOf(blockId(n), data), data, sums, 1);
-            co_return Ok{};
         }
     };
     EXPECT_EQ(syncsOf([](World& w) { return runBlocking(*w.ring, Many::run(*w.store)); }), 1u);

@@ -450,7 +450,6 @@ Task<> hang(Store& store, std::shared_future<void> until) {
         return Ok{};
     });
     (void)co_await std::move(job);
-    co_return Ok{};
 }
 
 TEST_F(MembershipTest, ADiskThatHangsDelaysNoHeartbeatAndNoErasureOfAnother) {

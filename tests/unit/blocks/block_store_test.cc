@@ -170,7 +170,6 @@ TEST(Store, AnErasedBlocksSlotIsNotReusedWhileItIsRead) {
             static Task<> readIt(Store& store, u32 n, bool& good) {
                 const auto r = co_await store.reader().read(blockId(n), 0, 1u << 20);
                 good = r && firstBadPage(blockId(n), 0, r->data.data(), r->sums) == r->sums.size();
-                co_return Ok{};
             }
         };
         ASSERT_TRUE(runBlocking(*w.ring, Both::run(*w.store, 1 + round)));
@@ -195,7 +194,6 @@ TEST(Store, ManyBlocksShareTheirSyncs) {
             std::vector<u64> sums = sumsOf(blockId(n), data, 0, length);
             const auto r = co_await store.writer().write(blockId(n), sumOf(blockId(n), data), data, sums, 1);
             good += r.has_value();
-            co_return Ok{};
         }
     };
     ASSERT_TRUE(runBlocking(*w.ring, Many::run(*w.store, 200)));

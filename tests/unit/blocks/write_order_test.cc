@@ -97,7 +97,6 @@ Task<> writeAndSync(WriteQueue& queue, SlotWritePtr slot, Buffer bytes, u32& dur
     const auto written = co_await queue.written(slot);
     const auto synced = co_await queue.sync(slot);
     durable += written && synced;
-    co_return Ok{};
 }
 
 class DiskWithAQueue : public testing::Test {

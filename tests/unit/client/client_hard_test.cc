@@ -15,7 +15,6 @@ Task<> laterDo(World& w, u64 ns, std::function<void()> what) {
     Sleep until(w.clock, ns);
     co_await until;
     what();
-    co_return Ok{};
 }
 void after(World& w, u64 ns, std::function<void()> what) {
     w.client.services.background().spawn(laterDo(w, ns, std::move(what)));
@@ -155,7 +154,6 @@ TEST(HardMount, ThatAShardIsWaitedForIsToldOnceAndThatItIsOver) {
         static Task<> one(World& w, int& done) {
             auto a = co_await w.client.metadata.inodes.getAttr(kRoot);
             done += a.has_value();
-            co_return Ok{};
         }
         static Task<int> all(World& w) {
             int done = 0;

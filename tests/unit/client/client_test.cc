@@ -384,14 +384,12 @@ void editTwice(World& w, const std::string& path, const std::string& before) {
             edit.inode = inode;
             edit.pieces.push_back({at, bufferOf(bytes)});
             out = co_await client::editFile(w.client, std::move(edit));
-            co_return Ok{};
         }
         static Task<> all(World& w, InodeId inode, Result<Attributes>& a, Result<Attributes>& b) {
             TaskGroup group;
             group.spawn(one(w, inode, 1000, std::string(5000, 'a'), a));
             group.spawn(one(w, inode, 3000, std::string(9000, 'b'), b));
             (void)co_await group.all();
-            co_return Ok{};
         }
     };
     Result<Attributes> a = Error(Code::Invalid), b = Error(Code::Invalid);

@@ -42,7 +42,7 @@ public:
 private:
     static Task<> count(const blocks::Request& request, u64& fetched) {
         if (const auto* read = std::get_if<blocks::ReadBlock>(&request)) fetched += read->length;
-        co_return Ok{};
+        co_return;
     }
 };
 

@@ -18,7 +18,6 @@ protected:
         sent.push_back((asked.value - start.value) / kSecond);
         co_await sleepFor(clock, answer_ns);
         if (agrees) session.confirm(asked);
-        co_return Ok{};
     }
     Session::Terms terms() {
         return {20 * kSecond, 10 * kSecond, [this] { return needed; }, [this] { return renew(); }};

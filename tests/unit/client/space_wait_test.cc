@@ -66,7 +66,6 @@ Task<> freeDisks(test::World& w) {
     Sleep second(w.clock, 8 * kSecond);
     co_await second;
     w.fault(6).full = false;
-    co_return Ok{};
 }
 
 TEST(SpaceWait, AWriterThatWaitedStoresAllParityAndBlamesNoDisk) {

@@ -86,7 +86,6 @@ Task<> sendInPieces(Ring& ring, int fd, const std::string& all) {
         (void)co_await op;
         co_await sleepFor(ring, 100 * kMicrosecond);
     }
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, WaitsForAllWhenAsked) {
@@ -110,7 +109,6 @@ Task<int> receiveRaw(Ring& ring, int fd) {
 Task<> cancelSoon(Ring& ring, int fd) {
     co_await sleepFor(ring, kMillisecond);
     ring.cancelNow(fd);
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, CancelsWhatIsUnderWayOnAnFd) {
@@ -164,7 +162,6 @@ TEST_P(AnyRing, TellsWhatTheKernelSaid) {
 Task<> noteAfter(Clock& clock, u64 ns, std::string& order, char what) {
     co_await sleepFor(clock, ns);
     order += what;
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, FiresTimersInTheirOrder) {
@@ -181,7 +178,6 @@ TEST_P(AnyRing, FiresTimersInTheirOrder) {
 Task<> waitFor(Event& event) {
     Event::Waiter set = event.wait();
     (void)co_await set;
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, RunsWhatOtherThreadsPost) {
@@ -218,7 +214,6 @@ Task<int> manyAtOnce(Ring& ring, int fd, int n) {
             Operation op = ring.poll(fd, POLLOUT);
             (void)co_await op;
             ready += op.result() > 0;
-            co_return Ok{};
         }
     };
     TaskGroup group;
@@ -238,7 +233,6 @@ Task<> holdUntil(std::shared_ptr<int> what, Event& event) {
     auto waiting = event.wait();
     (void)co_await waiting;
     (void)what;
-    co_return Ok{};
 }
 
 TEST(TaskGroup, LetsGoOfWhatATaskHeldWhenItEnds) {
@@ -319,12 +313,10 @@ Task<> sendInHalves(Ring& ring, int fd, std::string& bytes, int& sent) {
     Operation sending = ring.sendmsg(fd, &message, MSG_WAITALL);
     (void)co_await sending;
     sent = sending.result();
-    co_return Ok{};
 }
 
 Task<> receiveWhole(Ring& ring, int fd, std::string& into) {
     (void)co_await ring.recv(fd, into.data(), into.size(), MSG_WAITALL);
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, SendsAndReceivesMoreThanASocketHoldsInBothDirectionsAtOnce) {
@@ -348,7 +340,6 @@ Task<u64> addInThreads(Ring& ring, Offload& offload, u64 n) {
         static Task<> add(Offload& offload, u64 i, std::vector<u64>& to) {
             Offload::Job job = offload.run([&] { to[i] = i * i; });
             co_await job;
-            co_return Ok{};
         }
     };
     TaskGroup group;
@@ -393,7 +384,6 @@ TEST(Signals, TellOfTheFirstOne) {
 Task<> dismissSoon(Ring& ring, Signals& signals) {
     co_await sleepFor(ring, kMillisecond);
     signals.dismiss();
-    co_return Ok{};
 }
 
 TEST(Signals, CanBeDismissed) {

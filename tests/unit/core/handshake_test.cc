@@ -124,7 +124,6 @@ struct Met {
 Task<> keep(Task<Result<Peer>> side, int fd, Result<Peer>& result) {
     result = co_await std::move(side);
     ::close(fd);
-    co_return Ok{};
 }
 struct Protocol : testing::Test {
     // The two ends of a socket pair, each made by a function of its fd.

@@ -14,7 +14,6 @@ Task<> echoOnce(Pool& pool, Address to, BufferPool& buffers, char letter, u32& e
     std::ranges::fill(request.payload.span(), letter);
     const auto reply = co_await pool.call(to, std::move(request), kMinute);
     echoed += reply && reply->payload.view() == std::string(buffers.bufferSize(), letter);
-    co_return Ok{};
 }
 
 // A container may forbid the system call. Then nothing is lent, and these tests would show nothing.

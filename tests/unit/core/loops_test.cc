@@ -76,7 +76,6 @@ protected:
         const auto answer = co_await pool.call(server.address(), std::move(message), 2 * kMinute);
         if (answer) right += answer->payload.view() == sent.view();
         else failed++;
-        co_return Ok{};
     }
 
     std::unique_ptr<Ring> ring = Ring::makeOrExit();

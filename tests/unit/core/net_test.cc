@@ -73,14 +73,12 @@ Task<> callInto(Pool& pool, Address to, std::string body, u64 limit_ns, std::vec
     Message m{Kind::kGroup, std::move(body), {}};
     auto reply = co_await pool.call(to, std::move(m), limit_ns);
     to_results.push_back(std::move(reply));
-    co_return Ok{};
 }
 
 Task<> callWithPayload(Pool& pool, Address to, Buffer payload, std::vector<Result<Message>>& to_results) {
     Message m{Kind::kBlocks, "keep", std::move(payload)};
     auto reply = co_await pool.call(to, std::move(m), 0);
     to_results.push_back(std::move(reply));
-    co_return Ok{};
 }
 
 TEST_F(Net, HasAThousandCallsInFlight) {

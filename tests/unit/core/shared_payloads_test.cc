@@ -33,7 +33,6 @@ protected:
         Message request{Kind::kBlocks, "keep", {}};
         const auto reply = co_await pool.call(server.address(), std::move(request), kMinute);
         if (reply) got = reply->payload;
-        co_return Ok{};
     }
     std::size_t shared = 0;
 };

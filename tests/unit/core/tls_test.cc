@@ -182,7 +182,7 @@ protected:
         from.size = sizeof from.storage;
         Operation accept = ring->accept(listening, from.get(), &from.size);
         (void)co_await accept;
-        if (accept.result() < 0) co_return Ok{};
+        if (accept.result() < 0) co_return;
         const int near = accept.result(), far = dial(server->address());
         TaskGroup both;
         both.spawn(pass(near, far, true));
@@ -190,7 +190,6 @@ protected:
         co_await both.all();
         ::close(near);
         ::close(far);
-        co_return Ok{};
     }
     Task<> pass(int from, int to, bool of_client) {
         std::string bytes(50'000, '\0');
@@ -206,7 +205,6 @@ protected:
             (void)co_await send;
         }
         ::shutdown(to, SHUT_RDWR);
-        co_return Ok{};
     }
 
     std::unique_ptr<Ring> ring = Ring::makeOrExit();
@@ -246,7 +244,6 @@ TEST_F(Relayed, ManyCallsAtOnceAreAllAnswered) {
         Message request{Kind::kBlocks, "x", Buffer::copyOf(payload)};
         const auto reply = co_await through.call(to, std::move(request), kMinute);
         EXPECT_TRUE(reply && reply->payload.view() == payload) << size << " bytes";
-        co_return Ok{};
     };
     for (std::size_t i = 1; i <= kMaxOutstanding; i++) calls.spawn(one(*pool, address, i % 100 == 0 ? 1000 * i : i));
     runBlocking(*ring, calls.all());
@@ -277,7 +274,6 @@ TEST_F(Relayed, AServerThatHasPausedGoesOnWithWhatItHasDecrypted) {
         Message request{Kind::kBlocks, "keep", std::move(payload)};
         const auto reply = co_await through.call(to, std::move(request), kMinute);
         EXPECT_TRUE(reply);
-        co_return Ok{};
     };
     const Buffer large = Buffer::copyOf(secrets(1u << 20));
     for (std::size_t i = 0; i < kCalls; i++) {
@@ -326,7 +322,6 @@ TEST(Tls, AClientThatDemandsItRefusesAnEarlierRelease) {
         const Address from;
         const auto peer = co_await release2::serveHandshake(on, fd, mine, all, from, kMinute);
         EXPECT_FALSE(peer);
-        co_return Ok{};
     };
     TaskGroup old;
     old.spawn(serve(*ring, ends[0], Credentials::server(keys, "blocks-0")));

@@ -308,7 +308,6 @@ Task<> appendOne(SegmentLog& log, std::string payload, int& done) {
     auto ok = co_await log.append(std::move(records));
     EXPECT_TRUE(ok);
     done++;
-    co_return Ok{};
 }
 
 TEST_F(SegmentLogTest, SeveralAppendsAtOnceBecomeDurableInOrder) {
@@ -545,7 +544,6 @@ TEST_F(SegmentLogTest, ASegmentWhoseFirstWriteNeverLandedIsMissedByNobody) {
 Task<> sleepFor(Ring& ring, u64 ns) {
     Sleep nap(ring, ns);
     co_await nap;
-    co_return Ok{};
 }
 
 Task<> untilCramped(Ring& ring, SegmentLog& log) {
@@ -553,7 +551,6 @@ Task<> untilCramped(Ring& ring, SegmentLog& log) {
         Sleep nap(ring, kMillisecond);
         co_await nap;
     }
-    co_return Ok{};
 }
 
 TEST_F(SegmentLogTest, OnAFullDiskAnAppendWaitsUnacknowledgedAndGoesOnWhenThereIsRoom) {
@@ -598,7 +595,6 @@ TEST_F(SegmentLogTest, WhatWaitsForRoomWhenTheProcessEndsWasNeverAcknowledged) {
         auto one = [](SegmentLog& l, std::string payload, Result<>& answer) -> Task<> {
             std::vector<RecordToWrite> records{{RecordKind::kEntry, kA, 0, std::move(payload)}};
             answer = co_await l.append(std::move(records));
-            co_return Ok{};
         };
         for (std::size_t i = 0; i < answers.size(); i++)
             tasks.spawn(one(*log, std::to_string(i) + std::string(3000, 'z'), answers[i]));
@@ -628,7 +624,6 @@ TEST_F(SegmentLogTest, OnAFullDiskDroppedSegmentsAreUsedAgain) {
             Sleep nap(on, kMillisecond);
             co_await nap;
         }
-        co_return Ok{};
     };
     TaskGroup tasks;
     tasks.spawn(drop(*ring, *log, done));
@@ -661,7 +656,6 @@ TEST_F(SegmentLogTest, ALogThatStartsOnAFullDiskWaitsAndForgetsNoVote) {
         auto begin = [](SegmentLog& l, bool& begun) -> Task<> {
             auto ok = co_await l.begin();
             begun = ok.has_value();
-            co_return Ok{};
         };
         bool begun = false;
         tasks.spawn(begin(*log, begun));

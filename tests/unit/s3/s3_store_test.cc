@@ -28,7 +28,6 @@ Task<> removing(s3::Tree& tree, std::string key, u64 after_ns = 0) {
     co_await sleepFor(tree.client.clock, after_ns);
     const auto removed = co_await s3::removeObject(tree, "data", key, std::nullopt);
     EXPECT_TRUE(removed);
-    co_return Ok{};
 }
 
 Task<> creating(s3::Tree& tree, std::string key) {
@@ -36,7 +35,6 @@ Task<> creating(s3::Tree& tree, std::string key) {
     const s3::NewObject object{"data", key, {}};
     const auto made = co_await s3::storeObject(tree, object, none);
     EXPECT_TRUE(made);
-    co_return Ok{};
 }
 
 class S3Store : public testing::Test {

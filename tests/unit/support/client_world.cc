@@ -51,10 +51,12 @@ void FakeTransport::arriveLate() {
 
 // Each level takes a turn of the ready queue to come back from.
 Task<> FakeTransport::others(u32 turns) {
-    if (turns > 0) co_return co_await others(turns - 1);
+    if (turns > 0) {
+        co_await others(turns - 1);
+        co_return;
+    }
     auto all = gate_.wait(clock_, kMillisecond);
     (void)co_await all;
-    co_return Ok{};
 }
 
 Task<std::string> FakeTransport::askRegistry(std::string body, u64 limit_ns) {

@@ -158,12 +158,10 @@ private:
     template <class T>
     static Task<> into(Task<T> task, std::optional<T>& value) {
         value = co_await std::move(task);
-        co_return Ok{};
     }
     static Task<> sleep(Clock& clock, u64 ns) {
         Sleep nap(clock, ns);
         co_await nap;
-        co_return Ok{};
     }
     static client::ClientOptions options(client::Services::Patience patience) {
         client::ClientOptions o;

@@ -78,7 +78,6 @@ private:
             co_await until(end);
         }
         link.order.release();
-        co_return Ok{};
     }
 
     Task<> carry(const blocks::Request& request, u64 payload) {
@@ -98,7 +97,6 @@ private:
         if (std::holds_alternative<blocks::FinishBlock>(request) || std::holds_alternative<blocks::WriteBlock>(request))
             co_await until(done + 10 * kMillisecond);
         co_await cross(machine.out, received, length);
-        co_return Ok{};
     }
 
     Task<> writeOne(std::string path, u64 bytes) {
@@ -116,7 +114,6 @@ private:
         auto putting = fs.putFile(path, {}, source);
         const auto put = co_await std::move(putting);
         EXPECT_TRUE(put) << put.error().message();
-        co_return Ok{};
     }
 
     Task<> readOne(std::string path, u64 bytes) {
@@ -126,13 +123,12 @@ private:
             EXPECT_TRUE(got) << got.error().message();
             if (!got) break;
         }
-        co_return Ok{};
     }
 
     Task<> all(Stream one, std::string name, u64 bytes, u32 streams) {
         TaskGroup group;
         for (u32 i = 0; i < streams; i++) group.spawn((this->*one)(name + std::to_string(i), bytes / streams));
-        co_return co_await group.all();
+        co_await group.all();
     }
 
     double speed(Stream one, const std::string& name, u64 bytes, u32 streams) {
