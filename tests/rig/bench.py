@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Measures SkuaFS on slow disks and links (rig.sh), and checks that it survives faults there. It needs root and about six minutes.
 
-    make bench-rig [PARTS="large small slow shared delay mirror programs tls faults"] [RECORD=1]
+    make bench-rig [PARTS="large small slow shared delay walk mirror programs tls faults"] [RECORD=1]
 
 A missed bound is only reported. Wrong bytes, a failed command, and a read that was not cold end the run with an error.
 """
@@ -157,6 +157,27 @@ def delay(rig):
         rig.do("delay", 0)
 
 
+def walk(rig):
+    directories, round_trip_s = 2000, 0.002
+    for width in (2, 12, directories):
+        paths = [f"{rig.work}/walk/{width}"]
+        for n in range(1, directories):
+            paths.append(f"{paths[(n - 1) // width]}/{n}")
+        for path in paths:
+            os.makedirs(path)
+            pathlib.Path(path, "file").touch()
+    rig.skua("cp", "-r", rig.work + "/walk", "skua:/walk")
+    rig.do("delay", int(round_trip_s * 1e6))
+    try:
+        for command in ("du", "find"):
+            for width in (2, 12, directories):
+                took = sorted(seconds(lambda: rig.skua(command, f"/walk/{width}")) for _ in range(3))[1]
+                yield at_most(f"`skua {command}` of 2,000 directories, {width:,} in each, 2 ms away / a round trip for each",
+                              took / (directories * round_trip_s), 0.25)
+    finally:
+        rig.do("delay", 0)
+
+
 def mirror(rig):
     """The rig is the source. The mirror and its target, a local cluster, are behind the client's link."""
     site, key, small_files = rig.work + "/site-b", rig.work + "/source.conf", 30_000
@@ -268,7 +289,7 @@ def record(rows):
 
 
 def main():
-    parts = {part.__name__: part for part in (large, small, slow, shared, delay, mirror, programs, tls, faults)}
+    parts = {part.__name__: part for part in (large, small, slow, shared, delay, walk, mirror, programs, tls, faults)}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", help=", ".join(parts) + " (default: all)")
     parser.add_argument("--build", default=BUILD, help="folder of the programs")
