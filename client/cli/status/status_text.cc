@@ -187,8 +187,8 @@ struct Problems {
                 std::string what = fmt::format("only {} of {} members are there", there, wanted);
                 if (learners > 0) what += "; another one is catching up, which needs nothing from you";
                 else if (!missing.empty())
-                    what += fmt::format("; start {}, or if its data is lost: `skua admin replace-server {}`", someOf(missing),
-                                        missing.front());
+                    what += fmt::format("; start {}, or if its data is lost: `skua admin replace-server {}{}`", someOf(missing),
+                                        missing.front(), r.local ? "" : " --with NEW_SERVER");
                 else if (members.size() < wanted) what += "; the registry adds others by itself when enough servers run";
                 add(what, name);
             }

@@ -117,9 +117,11 @@ TEST_F(CliStatus, GroupsWithTheSameProblemShareALine) {
     const std::string all = text();
     EXPECT_NE(
         all.find("metadata groups shard 0, shard 1, shard 2: only 2 of 3 members are there; start shard-2, or if its data is "
-                 "lost: `skua admin replace-server shard-2`\n"),
+                 "lost: `skua admin replace-server shard-2 --with NEW_SERVER`\n"),
         std::string::npos)
         << all;
+    report.local = true; // Only a local cluster can start the same server again with an empty folder.
+    EXPECT_NE(text().find("`skua admin replace-server shard-2`\n"), std::string::npos) << text();
 }
 
 TEST_F(CliStatus, GroupWithoutALeaderSaysWhy) {
