@@ -34,6 +34,16 @@ void printServing(const local::Serving& serving, const local::UpOptions& o) {
     if (o.s3) print("for S3 clients:\n" + serving.s3_variables);
 }
 
+// Returns why `point` is no directory, or else nothing. Mounting reports every other obstacle.
+std::string missingMountPoint(const std::string& point) {
+    if (!local::mountedType(point).empty()) return {}; // A mount may not answer until its servers run.
+    std::error_code ec;
+    const std::filesystem::file_status status = std::filesystem::symlink_status(point, ec); // A link may lead to a mount.
+    if (ec == std::errc::no_such_file_or_directory)
+        return fmt::format("{0}: {1}; create it with mkdir -p {0}", point, ec.message());
+    return std::filesystem::is_regular_file(status) ? point + " is not a directory" : "";
+}
+
 Result<int> up(local::UpOptions o, const std::vector<std::string>& settings, const Flags& flags) {
     o.disks_given = flags.given("--disks");
     o.shards_given = flags.given("--shards");
@@ -51,6 +61,8 @@ Result<int> up(local::UpOptions o, const std::vector<std::string>& settings, con
     if (o.disks < 1 || o.disks > local::kMostDisks) return usage("--disks takes 1 to 64");
     TRY(o.settings, local::parseSettings(settings));
     if (o.settings.capacity) TRY_OK(local::checkCapacity(o));
+    if (!o.mount.empty())
+        if (const std::string why = missingMountPoint(local::absolutePoint(o.mount)); !why.empty()) return fail(why);
     const auto serving = local::bringUp(o, {printProgress, printWarning});
     if (serving) printServing(*serving, o);
     else fail(serving.error().detail);

@@ -5,7 +5,7 @@
 #include <cstdlib>
 #include <filesystem>
 #include "client/admin/leaders.h"
-#include "client/cli/command.h"
+#include "client/cli/all.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/modes.h"
 #include "client/host/files.h"
@@ -124,6 +124,21 @@ TEST(Commands, EachHasHelpAndAnExample) {
     for (const FlagInfo& info : f.describe())
         if (info.name == "PATH") found = info.positional && info.required && info.takes_value;
     EXPECT_TRUE(found);
+}
+
+TEST(Commands, ClusterUpReportsAMissingMountPointBeforeItMakesTheCluster) {
+    Scratch scratch;
+    Flags root("skua", "test");
+    Settings settings;
+    Commands all(root, settings);
+    addCluster(all);
+    ASSERT_TRUE(root.tryParse({"cluster", "up", "--dir", scratch.dir + "/cluster", "--mount", scratch.dir + "/missing"}));
+    testing::internal::CaptureStderr();
+    const int code = all.run();
+    const std::string said = testing::internal::GetCapturedStderr();
+    EXPECT_EQ(code, kFailed);
+    EXPECT_TRUE(said.contains("/missing: No such file or directory; create it with mkdir -p ")) << said;
+    EXPECT_FALSE(std::filesystem::exists(scratch.dir + "/cluster"));
 }
 
 TEST(Commands, AreNamedByWhatComesNearest) {
