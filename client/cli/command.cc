@@ -1,14 +1,12 @@
 #include "client/cli/command.h"
 
 #include <fmt/format.h>
-#include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 #include <nlohmann/json.hpp>
 #include "client/admin/calls.h"
 #include "client/cli/mount_path.h"
@@ -55,18 +53,14 @@ Task<int> workOnEach(Client& client, const std::vector<std::string>& texts, cons
 
 Flags& Commands::add(const std::string& name, const std::string& help, const std::string& example, Run run) {
     Flags* parent = &root_;
-    std::string own = name;
-    for (std::size_t space = name.find(' '); space != name.npos; space = name.find(' ', space + 1)) {
-        const std::string group = name.substr(0, space);
-        auto known = std::ranges::find(groups_, group, &decltype(groups_)::value_type::first);
-        if (known == groups_.end()) {
-            known = groups_.emplace(known, group, &parent->command(own.substr(0, own.find(' ')), groupHelp(group)));
-            known->second->requireCommand();
-        }
-        parent = known->second;
-        own = name.substr(space + 1);
+    std::size_t word = 0; // where the next word of the name begins
+    for (std::size_t space; (space = name.find(' ', word)) != name.npos; word = space + 1) {
+        Flags*& group = groups_[name.substr(0, space)];
+        if (!group) group = &parent->command(name.substr(word, space - word), groupHelp(name.substr(0, space)));
+        group->requireCommand();
+        parent = group;
     }
-    Flags& flags = parent->command(own, help);
+    Flags& flags = parent->command(name.substr(word), help);
     if (!example.empty()) flags.example(example);
     if (!name.starts_with("cluster ") && !name.starts_with("internal "))
         flags.option("--config", settings.config, "Configuration file of the cluster");
@@ -74,14 +68,14 @@ Flags& Commands::add(const std::string& name, const std::string& help, const std
     return flags;
 }
 
-const Flags& Commands::chosen() const {
-    return *std::ranges::find_if(all_, [](const Command& c) { return c.flags->chosen(); })->flags;
+const Commands::Command& Commands::chosen() const {
+    const auto command = std::ranges::find_if(all_, [](const Command& c) { return c.flags->chosen(); });
+    CHECK(command != all_.end());
+    return *command;
 }
 
-int Commands::run() {
-    const auto command = std::ranges::find_if(all_, [](const Command& c) { return c.flags->chosen(); });
-    if (command == all_.end()) return usage("a command is missing; `skua --help` lists them");
-    const Result<int> code = command->run();
+int Commands::run() const {
+    const Result<int> code = chosen().run();
     return code ? *code : usage(code.error().detail);
 }
 
@@ -160,8 +154,6 @@ int execProgram(const std::vector<std::string>& command) {
     return fail(*program + " cannot be run");
 }
 
-bool matches(const std::string& pattern, const std::string& name) { return fnmatch(pattern.c_str(), name.c_str(), 0) == 0; }
-
 client::Owner ourOwner() { return {getuid(), getgid()}; }
 
 std::string shownName(const std::string& name) {
@@ -203,12 +195,6 @@ nlohmann::json toJson(Client& client, const Attributes& a) {
             {"content", a.content.value},
             {"generation", a.generation.value},
             {"entries", a.entries}};
-}
-
-Wall wallNow() {
-    timespec now{};
-    clock_gettime(CLOCK_REALTIME, &now);
-    return {static_cast<u64>(now.tv_sec) * kSecond + static_cast<u64>(now.tv_nsec)};
 }
 
 } // namespace skua::cli

@@ -11,6 +11,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
@@ -37,15 +38,11 @@ struct Settings {
 
 class Commands {
 public:
-    Commands(Flags& root, Settings& settings) : root_(root), settings(settings) {}
+    Commands(Flags& root, Settings& settings) : settings(settings), root_(root) {}
     // Returns the exit code. An Error is about the command line: its detail is printed, and the code is kUsage.
     using Run = std::function<Result<int>()>;
     // `name` may be several words ("admin key add"): the groups before the last are made once.
     Flags& add(const std::string& name, const std::string& help, const std::string& example, Run run);
-    // Of the command that was chosen; kUsage if none.
-    int run();
-
-    const Flags& chosen() const; // for the command that runs
 
     struct Command {
         std::string name, help, example;
@@ -53,14 +50,17 @@ public:
         Run run;
     };
     const std::vector<Command>& all() const { return all_; }
+    // These three need a command line that was parsed and that names a command.
+    const Command& chosen() const;
+    bool given(const std::string& option) const { return chosen().flags->given(option); }
+    int run() const; // returns the exit code
+
+    Settings& settings;
 
 private:
     Flags& root_;
-    std::vector<std::pair<std::string, Flags*>> groups_;
+    std::map<std::string, Flags*> groups_;
     std::vector<Command> all_;
-
-public:
-    Settings& settings;
 };
 
 // --- for commands ----------------------------------------------------------------------------------------------
@@ -82,7 +82,7 @@ inline int exitCode(const Result<int>& done) { return done ? *done : fail(done.e
 template <class T>
 Result<T> ofOption(const std::string& option, Result<T> parsed) {
     if (parsed) return parsed;
-    return Error(Code::Invalid, option + ": " + parsed.error().detail);
+    return admin::wholeError(Code::Invalid, option + ": " + parsed.error().detail);
 }
 void print(const char* text);
 void print(const std::string& text); // to stdout; a closed pipe ends the program silently
@@ -124,13 +124,10 @@ using client::shellQuoted;
 // For stdout: quoted on a terminal, the very bytes elsewhere.
 std::string shownName(const std::string& name);
 
-// Like a shell's: * ? [a-z].
-bool matches(const std::string& pattern, const std::string& name);
 client::Owner ourOwner(); // of new files: the user who runs us
 using client::humanBytes;
 std::string humanTime(Wall wall); // "2026-11-22 13:05"
 std::string modeText(u32 mode);   // "drwxr-xr-x"
 nlohmann::json toJson(Client& client, const Attributes& a);
-Wall wallNow();
 
 } // namespace skua::cli

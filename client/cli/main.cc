@@ -29,16 +29,15 @@ int main(int argc, char** argv) {
     root.example("skua cluster up && skua cp -r /etc skua:/etc && skua ls -l /etc");
     root.parse(argc, argv);
     // These would otherwise act on another cluster than the one that the user has named.
-    for (const Commands::Command& command : all.all()) {
-        if (!command.flags->chosen() || settings.config.empty()) continue;
-        const bool cluster = command.name.starts_with("cluster ");
+    if (!settings.config.empty()) {
+        const std::string& name = all.chosen().name;
         std::error_code ec;
-        if (cluster && !command.flags->given("--dir")) {
-            if (std::filesystem::equivalent(settings.config, skua::defaultClusterFolder() + "/skua.conf", ec)) continue;
-            return usage("`skua cluster` takes the cluster's folder with --dir, not --config");
+        if (name.starts_with("cluster ") && !all.given("--dir")) {
+            if (!std::filesystem::equivalent(settings.config, skua::defaultClusterFolder() + "/skua.conf", ec))
+                return usage("`skua cluster` takes the cluster's folder with --dir, not --config");
+        } else if (name.starts_with("cluster ") || name == "setup" || name == "bench disk" || name.starts_with("internal ")) {
+            fail("warning: --config has no effect on `skua " + name + "`");
         }
-        if (cluster || command.name == "setup" || command.name == "bench disk" || command.name.starts_with("internal "))
-            fail("warning: --config has no effect on `skua " + command.name + "`");
     }
     const int code = all.run();
     flushOutput();

@@ -1,7 +1,7 @@
 #include "client/cli/modes.h"
 
 #include <sys/stat.h>
-#include "client/cli/command.h"
+#include "core/base/text.h"
 
 namespace skua::cli {
 
@@ -65,8 +65,8 @@ u32 ourUmask() {
 
 client::Creator ourCreator(std::optional<u32> mode) { return {ourOwner(), mode, ourUmask() | 022}; }
 
-Result<std::optional<u32>> givenMode(const Flags& flags, const std::string& text) {
-    if (!flags.given("--mode")) return std::optional<u32>();
+Result<std::optional<u32>> givenMode(const Commands& all, const std::string& text) {
+    if (!all.given("--mode")) return std::optional<u32>();
     const auto mode = applyMode(text, 0);
     if (mode && text.find_first_not_of("01234567") == text.npos) return std::optional(*mode);
     return Error(Code::Invalid, "--mode " + text + ": write an octal number, as 644");

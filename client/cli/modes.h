@@ -2,8 +2,8 @@
 #pragma once
 
 #include <string>
+#include "client/cli/command.h"
 #include "client/vfs/paths/access.h"
-#include "core/base/flags.h"
 
 namespace skua::cli {
 
@@ -16,6 +16,6 @@ u32 ourUmask();
 // The user who runs the command. Without a default ACL, only the owner may write to new files, whatever the umask allows.
 client::Creator ourCreator(std::optional<u32> mode = {});
 // The value of --mode, such as "644"; none if the option was not given.
-Result<std::optional<u32>> givenMode(const Flags& flags, const std::string& text);
+Result<std::optional<u32>> givenMode(const Commands& all, const std::string& text);
 
 } // namespace skua::cli

@@ -23,7 +23,7 @@ Task<> note(Client& client, Wall taken) {
 
 Task<Result<>> writeBackup(Client& client, Options o) {
     admin::removePartialBackups(o.path);
-    CO_TRY(const auto file, admin::BackupWriter::create(admin::backupToWrite(o.path, wallNow())));
+    CO_TRY(const auto file, admin::BackupWriter::create(admin::backupToWrite(o.path, client.clock.wall())));
     Temporary partial(file->partialPath()); // goes if a signal ends the program; otherwise it is up to the writer
     admin::BackupSnapshots snapshots;
     if (o.snapshots) {

@@ -41,16 +41,16 @@ Result<u8> rightsOf(const KeyOptions& o, bool confined) {
 }
 
 // An empty value must not make a key without that limit, as `--volume "$UNSET"` would.
-Result<registry::AddKey> requestOf(const KeyOptions& o, const Flags& flags) {
+Result<registry::AddKey> requestOf(const KeyOptions& o, const Commands& all) {
     TRY_OK(net::checkKeyName(o.name));
     registry::AddKey add;
     add.limits.key = o.name;
     add.clear = o.clear;
-    if (flags.given("--volume") && o.volume.empty()) return Error(Code::Invalid, "--volume takes the path of a volume");
-    if (flags.given("--volume")) TRY_OK(remotePath(o.volume));
-    TRY(add.limits.rights, rightsOf(o, flags.given("--volume")));
-    if (flags.given("--expires")) { TRY(add.lives_ns, lifeOf(o.expires)); }
-    if (flags.given("--squash")) {
+    if (all.given("--volume") && o.volume.empty()) return Error(Code::Invalid, "--volume takes the path of a volume");
+    if (all.given("--volume")) TRY_OK(remotePath(o.volume));
+    TRY(add.limits.rights, rightsOf(o, all.given("--volume")));
+    if (all.given("--expires")) { TRY(add.lives_ns, lifeOf(o.expires)); }
+    if (all.given("--squash")) {
         TRY(const client::Owner owner, ownerOf(o.squash));
         add.limits.squash = {owner.uid, owner.gid};
     }
@@ -117,12 +117,12 @@ Task<Result<>> showKey(KeyWork& work, KeyOptions o) {
     co_return Ok{};
 }
 
-Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Flags& flags) {
+Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Commands& all) {
     TRY_OK(net::checkKeyName(o.name));
     registry::RotateKey rotate;
     rotate.name = o.name;
     TRY(rotate.keep_ns, ofOption("--keep", parseDuration(o.keep)));
-    if (flags.given("--expires")) { TRY(rotate.lives_ns, lifeOf(o.expires)); }
+    if (all.given("--expires")) { TRY(rotate.lives_ns, lifeOf(o.expires)); }
     return rotate;
 }
 
@@ -182,7 +182,7 @@ void addKeyAdd(Commands& all) {
     Flags& f = all.add("admin key add", "Makes a named key, and prints the one file that its client needs",
                        "skua admin key add lab-1 --volume /lab --squash 1000:1000 --expires 90d > lab-1.conf",
                        [&all, o]() -> Result<int> {
-                           TRY(const auto request, requestOf(*o, all.chosen()));
+                           TRY(const auto request, requestOf(*o, all));
                            return withKeyList(all.settings, [&](KeyWork& work) { return addKey(work, *o, request); });
                        });
     nameAndOutput(f, *o);
@@ -198,7 +198,7 @@ void addKeyRotate(Commands& all) {
     auto o = std::make_shared<KeyOptions>();
     Flags& f = all.add("admin key rotate", "Makes a new version of a key, and prints its file",
                        "skua admin key rotate lab-1 > lab-1.conf", [&all, o]() -> Result<int> {
-                           TRY(const auto request, rotationOf(*o, all.chosen()));
+                           TRY(const auto request, rotationOf(*o, all));
                            return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, *o, request); });
                        });
     nameAndOutput(f, *o);

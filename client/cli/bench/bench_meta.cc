@@ -136,8 +136,8 @@ void addBenchMeta(Commands& all) {
             if (o->in_flight < 1 || o->in_flight > 1024) return usage("--in-flight takes 1 to 1024");
             if (o->dirs < 1 || o->dirs > 65'536) return usage("--dirs takes 1 to 65536");
             if (o->size > 1u << 20) return usage("--size takes at most 1 MiB");
-            if (all.chosen().given("--size") && o->op != "create") return usage("--size is only for --op create");
-            if (all.chosen().given("--seconds") && o->count > 0) return usage("use --seconds or --count, not both");
+            if (all.given("--size") && o->op != "create") return usage("--size is only for --op create");
+            if (all.given("--seconds") && o->count > 0) return usage("use --seconds or --count, not both");
             return withClientCode(all.settings, [&](Client& client) { return benchMeta(client, *o); });
         });
     f.option("--op", o->op, "Operation: create, mkdir, stat, rename or unlink");

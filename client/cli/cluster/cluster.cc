@@ -44,10 +44,10 @@ std::string missingMountPoint(const std::string& point) {
     return std::filesystem::is_regular_file(status) ? point + " is not a directory" : "";
 }
 
-Result<int> up(local::UpOptions o, const std::vector<std::string>& settings, const Flags& flags) {
-    o.disks_given = flags.given("--disks");
-    o.shards_given = flags.given("--shards");
-    o.replicas_given = flags.given("--replicas");
+Result<int> up(local::UpOptions o, const std::vector<std::string>& settings, const Commands& all) {
+    o.disks_given = all.given("--disks");
+    o.shards_given = all.given("--shards");
+    o.replicas_given = all.given("--replicas");
     o.dir = local::clusterDir(o.dir);
     if (o.replicas < 1 || o.replicas > 7) return usage("--replicas takes 1 to 7");
     if (o.shards < 1 || o.shards > 4096) return usage("--shards takes 1 to 4096");
@@ -142,9 +142,8 @@ Result<int> logs(const ClusterFlags& o) {
 void addUp(Commands& all) {
     auto o = std::make_shared<local::UpOptions>();
     auto settings = std::make_shared<std::vector<std::string>>();
-    Flags& f =
-        all.add("cluster up", "Starts a cluster on this machine, and waits until it works; can be repeated",
-                "skua cluster up --disks 8 --mount ~/skua", [&all, o, settings] { return up(*o, *settings, all.chosen()); });
+    Flags& f = all.add("cluster up", "Starts a cluster on this machine, and waits until it works; can be repeated",
+                       "skua cluster up --disks 8 --mount ~/skua", [&all, o, settings] { return up(*o, *settings, all); });
     f.option("--dir", o->dir, "Folder of the cluster (default: SKUA_DIR, or ~/.local/share/skua/default)");
     f.option("--disks", o->disks, "Number of disks; each has its own process and failure domain");
     f.option("--shards", o->shards, "Number of metadata shards; `skua admin add-shards` adds more later");

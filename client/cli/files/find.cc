@@ -1,5 +1,6 @@
 // find: paths below a directory that match.
 #include <fmt/format.h>
+#include <fnmatch.h>
 #include <nlohmann/json.hpp>
 #include <unordered_map>
 #include "client/admin/check/endangered.h"
@@ -10,8 +11,7 @@ namespace skua::cli {
 namespace {
 
 struct FindFlags {
-    std::string path = "/", name, type, size, newer;
-    std::string depth;
+    std::string path = "/", name, type, size, newer, depth;
     bool json = false, endangered = false;
 };
 
@@ -66,15 +66,14 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
     bool complete = true;
     if (flags.endangered) complete = co_await askMissing(client, missing);
     JsonList json;
-    const u64 now = wallNow().value;
+    const u64 now = client.clock.wall().value;
     client::Walk walk = reportingWalk(flags.endangered && missing.empty() ? 0 : depth);
     walk.enter = [&](const client::Walked& w) {
         const auto misses = missing.find(w.attributes.content.value);
         if (misses != missing.end()) misses->second.seen = true;
         else if (flags.endangered) return true;
         const char kind = modeText(w.attributes.mode)[0] == '-' ? 'f' : modeText(w.attributes.mode)[0];
-        const std::string name = client::lastName(w.path);
-        if (!flags.name.empty() && !matches(flags.name, name)) return true;
+        if (!flags.name.empty() && ::fnmatch(flags.name.c_str(), client::lastName(w.path).c_str(), 0) != 0) return true;
         if (!flags.type.empty() && flags.type[0] != kind) return true;
         if (!flags.size.empty() && !sizeMatches(flags.size, bytes, w.attributes.size)) return true;
         if (!flags.newer.empty() && w.attributes.mtime.value + newer_ns < now) return true;
@@ -100,32 +99,21 @@ Task<int> find(Client& client, const FindFlags& flags, u64 bytes, u64 newer_ns, 
     co_return walk.failures || !complete ? kFailed : kFine;
 }
 
+Result<int> runFind(const Settings& settings, const FindFlags& o) {
+    u64 bytes = 0, newer = 0, depth = ~0u;
+    if (!o.size.empty()) { TRY(bytes, ofOption("--size", parseBytes(o.size.substr(o.size[0] == '+' || o.size[0] == '-')))); }
+    if (!o.newer.empty()) { TRY(newer, ofOption("--newer", parseDuration(o.newer))); }
+    if (o.type.size() > 1 || !std::string_view("fdlpscb").contains(o.type)) return usage("--type takes one of f d l p s c b");
+    if (!o.depth.empty()) { TRY(depth, ofOption("--depth", parseCount(o.depth, 0, depth))); }
+    return withClientCode(settings, [&](Client& client) { return find(client, o, bytes, newer, static_cast<u32>(depth)); });
+}
+
 } // namespace
 
 void addFind(Commands& all) {
     auto o = std::make_shared<FindFlags>();
-    Flags& f = all.add("find", "Finds paths by name, type, size and age", "skua find /logs --name '*.gz' --size +10M", [&all, o] {
-        u64 bytes = 0, newer = 0;
-        if (!o->size.empty()) {
-            auto parsed = parseBytes(o->size.substr(o->size[0] == '+' || o->size[0] == '-'));
-            if (!parsed) return usage("--size: " + parsed.error().detail);
-            bytes = *parsed;
-        }
-        if (!o->newer.empty()) {
-            auto parsed = parseDuration(o->newer);
-            if (!parsed) return usage("--newer: " + parsed.error().detail);
-            newer = *parsed;
-        }
-        if (!o->type.empty() && (o->type.size() != 1 || std::string("fdlpscb").find(o->type[0]) == std::string::npos))
-            return usage("--type takes one of f d l p s c b");
-        u32 depth = ~0u;
-        if (!o->depth.empty()) {
-            const auto parsed = parseCount(o->depth, 0, depth);
-            if (!parsed) return usage("--depth: " + parsed.error().detail);
-            depth = static_cast<u32>(*parsed);
-        }
-        return withClientCode(all.settings, [&](Client& client) { return find(client, *o, bytes, newer, depth); });
-    });
+    Flags& f = all.add("find", "Finds paths by name, type, size and age", "skua find /logs --name '*.gz' --size +10M",
+                       [&all, o] { return runFind(all.settings, *o); });
     f.positional("PATH", o->path, "Directory to search (default: /)", false);
     f.option("--name", o->name, "Pattern for the name, such as '*.jpg'");
     f.option("--type", o->type, "f: files, d: directories, l: symbolic links");

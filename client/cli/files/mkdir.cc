@@ -21,7 +21,7 @@ void addMkdir(Commands& all) {
     };
     auto o = std::make_shared<Options>();
     Flags& f = all.add("mkdir", "Makes directories", "skua mkdir -p /photos/2026/11", [&all, o]() -> Result<int> {
-        TRY(const auto mode, givenMode(all.chosen(), o->mode));
+        TRY(const auto mode, givenMode(all, o->mode));
         return forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
             return mkdir(fs, std::move(path), ourCreator(mode), o->parents);
         });

@@ -35,7 +35,7 @@ void addPut(Commands& all) {
     auto o = std::make_shared<PutFlags>();
     Flags& f = all.add("put", "Writes standard input to a file, which appears when it is complete",
                        "tar c src | skua put /backup/src.tar", [&all, o]() -> Result<int> {
-                           TRY(const auto mode, givenMode(all.chosen(), o->mode));
+                           TRY(const auto mode, givenMode(all, o->mode));
                            return withProcess(all.settings,
                                               [&](client::Process& process) { return process.run(put(process, *o, mode)); });
                        });

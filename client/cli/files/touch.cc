@@ -7,6 +7,12 @@ namespace skua::cli {
 
 namespace {
 
+struct TouchFlags {
+    std::vector<std::string> paths;
+    bool no_create = false;
+    std::string size, date;
+};
+
 Task<Result<>> touch(FileSystem& fs, std::string path, bool no_create, std::optional<u64> size, std::optional<Wall> when) {
     auto there = co_await fs.stat(path);
     if (!there && (there.code() != Code::NotFound || no_create)) co_return there.error();
@@ -25,42 +31,34 @@ Task<Result<>> touch(FileSystem& fs, std::string path, bool no_create, std::opti
     co_return Ok{};
 }
 
+Result<int> touchAll(const Commands& all, const TouchFlags& o) {
+    std::optional<Wall> when;
+    if (all.given("--date")) { TRY(when, ofOption("--date", parseTime(o.date))); }
+    const auto one = [&](FileSystem& fs, std::string path) { return touch(fs, path, o.no_create, std::nullopt, when); };
+    return forEachPath(all.settings, o.paths, one);
+}
+
+Result<int> truncateAll(const Commands& all, const TouchFlags& o) {
+    TRY(const u64 size, ofOption("--size", parseBytes(o.size)));
+    const auto one = [&](FileSystem& fs, std::string path) { return touch(fs, path, o.no_create, size, std::nullopt); };
+    return forEachPath(all.settings, o.paths, one);
+}
+
 } // namespace
 
 void addTouch(Commands& all) {
-    struct Options {
-        std::vector<std::string> paths;
-        bool no_create = false;
-        std::string size, date;
-    };
-    auto o = std::make_shared<Options>();
-    Flags& f = all.add("touch", "Sets times of files; makes missing files", "skua touch -d 2026-11-22 /flag", [&all, o] {
-        std::optional<Wall> when;
-        if (all.chosen().given("--date")) {
-            auto parsed = parseTime(o->date);
-            if (!parsed) return usage("--date: " + parsed.error().detail);
-            when = *parsed;
-        }
-        return forEachPath(all.settings, o->paths, [&](FileSystem& fs, std::string path) {
-            return touch(fs, std::move(path), o->no_create, std::nullopt, when);
-        });
-    });
+    auto o = std::make_shared<TouchFlags>();
+    Flags& f = all.add("touch", "Sets times of files; makes missing files", "skua touch -d 2026-11-22 /flag",
+                       [&all, o] { return touchAll(all, *o); });
     f.positional("PATH", o->paths, "Paths in SkuaFS");
     f.flag("-c,--no-create", o->no_create, "Do not make missing files");
     f.option("-d,--date", o->date, "Time to set (default: now): @SECONDS, 2026-11-22, 2026-11-22T13:05:07Z");
 
-    auto t = std::make_shared<Options>();
-    Flags& truncate =
-        all.add("truncate", "Sets the size of files; new bytes are zero", "skua truncate --size 1G /image", [&all, t] {
-            auto size = parseBytes(t->size);
-            if (!size) return usage("--size: " + size.error().detail);
-            return forEachPath(all.settings, t->paths, [&](FileSystem& fs, std::string path) {
-                return touch(fs, std::move(path), t->no_create, *size, std::nullopt);
-            });
-        });
-    truncate.positional("PATH", t->paths, "Paths in SkuaFS");
-    truncate.option("-s,--size", t->size, "New size, such as 4096 or 10M");
-    truncate.flag("-c,--no-create", t->no_create, "Do not make missing files");
+    Flags& truncate = all.add("truncate", "Sets the size of files; new bytes are zero", "skua truncate --size 1G /image",
+                              [&all, o] { return truncateAll(all, *o); });
+    truncate.positional("PATH", o->paths, "Paths in SkuaFS");
+    truncate.option("-s,--size", o->size, "New size, such as 4096 or 10M");
+    truncate.flag("-c,--no-create", o->no_create, "Do not make missing files");
 }
 
 } // namespace skua::cli

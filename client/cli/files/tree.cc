@@ -13,7 +13,6 @@ struct TreeFlags {
     u32 depth = 100'000;
     u64 most = 20;
     bool all = false, json = false;
-    const Flags* given = nullptr;
 };
 
 // Draws what it is told to, and decides what is left out.
@@ -83,10 +82,9 @@ Task<int> tree(Client& client, const TreeFlags& flags) {
 void addTree(Commands& all) {
     auto o = std::make_shared<TreeFlags>();
     Flags& f = all.add("tree", "Shows a directory as a tree", "skua tree --depth 2 /photos", [&all, o] {
-        if (o->given->given("--most") && (o->all || o->json)) fail("warning: --most has no effect with --all or --json");
+        if (all.given("--most") && (o->all || o->json)) fail("warning: --most has no effect with --all or --json");
         return withClientCode(all.settings, [&](Client& client) { return tree(client, *o); });
     });
-    o->given = &f;
     f.positional("PATH", o->path, "Directory in SkuaFS (default: /)", false);
     f.option("--depth", o->depth, "Number of levels");
     f.option("--most", o->most, "Number of entries shown per directory; 0: all");

@@ -14,11 +14,8 @@ struct UndeleteFlags {
     std::string path, to, at;
     u64 number = 0;
     bool recursive = false, json = false;
-    const Flags* given = nullptr;
     const std::string& target() const { return to.empty() ? path : to; }
 };
-
-std::string countedNames(u64 count) { return fmt::format("{} name{}", count, count == 1 ? "" : "s"); }
 
 int undeleteFailed(const Error& error, const UndeleteFlags& flags) {
     if (error.code != Code::Exists) return fail(error);
@@ -46,14 +43,14 @@ void tellUndeleted(const UndeleteFlags& flags, const client::Undeleted& done) {
     }
     if (!done.moment) return;
     const std::string path = shellQuoted(flags.target());
-    print(fmt::format("restored {} of {} as it was at {}{}\n", countedNames(done.restored), path, exactTime(*done.moment),
-                      flags.at.empty() ? ", when its removal began" : ""));
-    if (done.taken > 0) print(fmt::format("not restored, because the name exists: {}\n", countedNames(done.taken)));
+    print(fmt::format("restored {} of {} as it was at {}{}\n", admin::counted(done.restored, "name"), path,
+                      exactTime(*done.moment), flags.at.empty() ? ", when its removal began" : ""));
+    if (done.taken > 0) print(fmt::format("not restored, because the name exists: {}\n", admin::counted(done.taken, "name")));
     if (done.left > 0)
         print(
             fmt::format("not restored, because removed on another occasion: {}; `skua versions -r {}` lists them, and --at TIME "
                         "chooses another moment\n",
-                        countedNames(done.left), path));
+                        admin::counted(done.left, "name"), path));
 }
 
 Task<int> undeleteAll(FileSystem fs, const UndeleteFlags& flags, client::UndeleteRequest request) {
@@ -70,24 +67,21 @@ Task<int> undeleteAll(FileSystem fs, const UndeleteFlags& flags, client::Undelet
     co_return kFine;
 }
 
-int runUndelete(Settings settings, const UndeleteFlags& flags) {
-    auto from = clusterPath(flags.path);
-    if (!from) return usage(from.error().detail);
-    client::UndeleteRequest request{from->path, "", flags.number};
-    if (flags.given->given("--at")) {
+Result<int> runUndelete(const Commands& all, const UndeleteFlags& flags) {
+    Settings settings = all.settings;
+    TRY(const ClusterPath from, clusterPath(flags.path));
+    client::UndeleteRequest request{from.path, "", flags.number};
+    if (all.given("--at")) {
         if (flags.number > 0 && !flags.recursive) return usage("--number and --at each choose a version; use only one");
-        const auto at = parseTime(flags.at);
-        if (!at) return usage("--at: " + at.error().detail);
-        request.at = *at;
+        TRY(request.at, ofOption("--at", parseTime(flags.at)));
     }
-    if (auto chosen = useClusterOf(*from, settings); !chosen) return fail(chosen.error().detail);
-    if (flags.given->given("--to")) {
-        const auto to = clusterPath(flags.to);
-        if (!to) return usage("--to: " + to.error().detail);
-        request.to = to->path;
+    if (auto chosen = useClusterOf(from, settings); !chosen) return fail(chosen.error().detail);
+    if (all.given("--to")) {
+        TRY(const ClusterPath to, ofOption("--to", clusterPath(flags.to)));
+        request.to = to.path;
         // The version stays in its cluster, so a mount of another one must be refused.
-        if (const auto config = Config::find(settings.config); config && !to->point.empty()) settings.config = config->file();
-        if (!useClusterOf(*to, settings))
+        if (const auto config = Config::find(settings.config); config && !to.point.empty()) settings.config = config->file();
+        if (!useClusterOf(to, settings))
             return fail(fmt::format("--to: {} is not known to be in the cluster of {}; restore it there, and copy it", flags.to,
                                     flags.path));
     }
@@ -102,8 +96,7 @@ int runUndelete(Settings settings, const UndeleteFlags& flags) {
 void addUndelete(Commands& all) {
     auto o = std::make_shared<UndeleteFlags>();
     Flags& f = all.add("undelete", "Restores removed files and directories, or an earlier version of a file",
-                       "skua undelete -r /photos", [&all, o] { return runUndelete(all.settings, *o); });
-    o->given = &f;
+                       "skua undelete -r /photos", [&all, o] { return runUndelete(all, *o); });
     f.positional("PATH", o->path, "Path that the file or directory had, in SkuaFS or on a mount");
     f.flag("-r,--recursive", o->recursive, "Restore a removed or emptied directory as it was when its removal began");
     f.option("--to", o->to, "Restore under this path, which must not exist; PATH stays as it is");

@@ -15,12 +15,12 @@ struct VolumeOptions {
     bool json = false;
 };
 
-Result<client::NewVolume> wishOf(const VolumeOptions& o, const Flags& flags) {
-    TRY(const std::optional<u32> mode, givenMode(flags, o.mode));
+Result<client::NewVolume> wishOf(const VolumeOptions& o, const Commands& all) {
+    TRY(const std::optional<u32> mode, givenMode(all, o.mode));
     client::NewVolume wish{mode.value_or(0755), ourOwner(), {}};
-    if (flags.given("--owner")) { TRY(wish.owner, ownerOf(o.owner)); }
-    if (flags.given("--quota")) { TRY(wish.quota.bytes, ofOption("--quota", parseBytes(o.quota))); }
-    if (flags.given("--quota-entries")) { TRY(wish.quota.inodes, ofOption("--quota-entries", parseLargeCount(o.entries))); }
+    if (all.given("--owner")) { TRY(wish.owner, ownerOf(o.owner)); }
+    if (all.given("--quota")) { TRY(wish.quota.bytes, ofOption("--quota", parseBytes(o.quota))); }
+    if (all.given("--quota-entries")) { TRY(wish.quota.inodes, ofOption("--quota-entries", parseLargeCount(o.entries))); }
     return wish;
 }
 
@@ -61,7 +61,7 @@ Task<Result<>> printVolumes(Client& client, bool as_json) {
 void addVolume(Commands& all) {
     auto o = std::make_shared<VolumeOptions>();
     const auto create = [&all, o]() -> Result<int> {
-        TRY(const client::NewVolume wish, wishOf(*o, all.chosen()));
+        TRY(const client::NewVolume wish, wishOf(*o, all));
         return forPath(all.settings, o->path,
                        [&](FileSystem& fs, std::string path) { return createVolume(fs.client(), path, wish); });
     };
