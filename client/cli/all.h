@@ -32,7 +32,6 @@ void addRm(Commands& all);
 void addLn(Commands& all);
 void addTouch(Commands& all);
 void addChmod(Commands& all);
-void addChown(Commands& all);
 void addXattr(Commands& all);
 void addVersions(Commands& all);
 void addUndelete(Commands& all);

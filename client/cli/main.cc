@@ -21,10 +21,10 @@ int main(int argc, char** argv) {
     Commands all(root, settings);
     // --help lists the commands in this order.
     for (auto* add :
-         {addCluster,     addSetup,  addStatus,   addTop,    addMount,     addCp,       addPut,       addCat,   addLs,
-          addTree,        addFind,   addStat,     addDu,     addDf,        addMkdir,    addRmdir,     addMv,    addRm,
-          addLn,          addTouch,  addChmod,    addChown,  addXattr,     addVersions, addUndelete,  addPurge, addPolicy,
-          addPolicyApply, addVolume, addSnapshot, addMirror, addBenchDisk, addBenchIo,  addBenchMeta, addAdmin, addInternal})
+         {addCluster, addSetup,    addStatus, addTop,       addMount,    addCp,        addPut,   addCat,     addLs,
+          addTree,    addFind,     addStat,   addDu,        addDf,       addMkdir,     addRmdir, addMv,      addRm,
+          addLn,      addTouch,    addChmod,  addXattr,     addVersions, addUndelete,  addPurge, addPolicy,  addPolicyApply,
+          addVolume,  addSnapshot, addMirror, addBenchDisk, addBenchIo,  addBenchMeta, addAdmin, addInternal})
         add(all);
     root.example("skua cluster up && skua cp -r /etc skua:/etc && skua ls -l /etc");
     root.parse(argc, argv);

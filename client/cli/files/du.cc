@@ -38,16 +38,12 @@ Task<int> du(Client& client, const DuFlags& flags) {
             else print((flags.bytes ? std::to_string(t.size) : humanBytes(t.size)) + "\t" + shownName(what) + "\n");
         };
         walk.enter = [&](const client::Walked& w) {
-            Total one;
             if (w.attributes.inode.isDirectory()) {
-                one.directories = 1;
-                totals.push_back(one);
+                totals.push_back({.directories = 1});
                 return true;
             }
             if (w.attributes.nlink > 1 && !linked.insert(w.attributes.inode.value).second) return true;
-            one.files = 1;
-            one.size = w.attributes.size;
-            one.stored = w.attributes.stored;
+            const Total one{.size = w.attributes.size, .stored = w.attributes.stored, .files = 1};
             totals.back().add(one);
             if (w.depth == 0) say(w.path, one);
             return true;

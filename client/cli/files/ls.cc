@@ -2,6 +2,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cstdio>
@@ -65,26 +66,20 @@ std::string columns(const std::vector<client::Listed>& all) {
 }
 
 Task<> show(Client& client, const LsFlags& flags, const std::vector<client::Listed>& all, std::string dir, JsonList& json) {
-    if (flags.json) {
-        for (const auto& e : all) {
+    if (!flags.json && !flags.lengthy && !flags.one && isatty(1)) {
+        print(columns(all));
+        co_return;
+    }
+    for (const auto& e : all) {
+        if (flags.json) {
             nlohmann::json one = e.attributes ? toJson(client, *e.attributes) : nlohmann::json::object();
             one["name"] = e.name;
             one["path"] = client::joinPath(dir, e.name);
             json.add(one);
+            continue;
         }
-        co_return;
-    }
-    if (!flags.lengthy) {
-        std::string text;
-        if (isatty(1) && !flags.one) text = columns(all);
-        else
-            for (const auto& e : all) text += shownName(e.name) + "\n";
-        print(text);
-        co_return;
-    }
-    for (const auto& e : all) {
-        std::string text = line(flags, e) + shownName(e.name);
-        if (e.attributes && modeText(e.attributes->mode)[0] == 'l') {
+        std::string text = (flags.lengthy ? line(flags, e) : "") + shownName(e.name);
+        if (flags.lengthy && e.attributes && S_ISLNK(e.attributes->mode)) {
             auto target = co_await client.metadata.inodes.readLink(e.inode);
             text += " -> " + (target ? shownName(*target) : std::string("?"));
         }
@@ -117,11 +112,10 @@ Task<int> ls(Client& client, const LsFlags& flags) {
             all = std::move(*listed);
             dir = place->path;
             if (!flags.all && !flags.json) std::erase_if(all, [](const client::Listed& e) { return e.name.starts_with("."); });
+            if (!flags.json && flags.paths.size() > 1) print((first ? "" : "\n") + shownName(text) + ":\n");
         } else {
             all.push_back({flags.json ? place->name : text, place->attributes->inode, place->attributes});
         }
-        if (!flags.json && flags.paths.size() > 1 && place->isDirectory() && !flags.directory)
-            print((first ? "" : "\n") + shownName(text) + ":\n");
         first = false;
         co_await show(client, flags, all, dir, json);
     }

@@ -30,20 +30,17 @@ struct PolicyFlags {
 Result<std::vector<SchemeStep>> parseScheme(const std::string& text) {
     std::vector<SchemeStep> steps;
     for (const std::string& one : splitList(text)) {
-        SchemeStep step;
+        SchemeStep& step = steps.emplace_back();
         step.up_to = kMaxSpan;
-        std::string blocks = one;
-        if (const auto colon = one.find(':'); colon != one.npos) {
-            TRY(step.up_to, parseBytes(one.substr(0, colon)));
-            blocks = one.substr(colon + 1);
-        }
+        const auto colon = one.find(':');
+        if (colon != one.npos) { TRY(step.up_to, parseBytes(one.substr(0, colon))); }
+        const std::string blocks = colon == one.npos ? one : one.substr(colon + 1);
         const auto plus = blocks.find('+');
         const auto data = parseCount(blocks.substr(0, plus), 0, kMaxData);
         const auto parity = parseCount(plus == blocks.npos ? "" : blocks.substr(plus + 1), 0, kMaxParity);
         if (!data || !parity) return Error(Code::Invalid, "\"" + one + "\" is not [UP_TO:]DATA+PARITY, as 4+2 or 1M:1+2");
         step.data = static_cast<u8>(*data);
         step.parity = static_cast<u8>(*parity);
-        steps.push_back(step);
     }
     return steps;
 }

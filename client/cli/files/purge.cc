@@ -16,9 +16,7 @@ Task<Result<>> purge(FileSystem& fs, std::string path, bool recursive, bool as_j
     else if (count == 0)
         print(
             fmt::format("{} has no past versions{}\n", path, purged.directory && !recursive ? "; -r purges those below it" : ""));
-    else
-        print(fmt::format("{} past version{} of {} given up; the space is free within 30 minutes\n", count, count == 1 ? "" : "s",
-                          path));
+    else print(admin::counted(count, "past version") + " of " + path + " given up; the space is free within 30 minutes\n");
     const bool kept = co_await client::hasSnapshots(fs.metadata(), path);
     if (kept) fail("this volume has snapshots, which keep their files until `skua snapshot delete` deletes them");
     co_return Ok{};

@@ -11,7 +11,6 @@ namespace skua::cli {
 namespace {
 
 void showRemoved(const client::RemovedEntry& name, JsonList* json) {
-    const std::string& program = name.program;
     const bool directory = name.inode.isDirectory();
     if (json)
         json->add({{"path", name.path},
@@ -19,10 +18,10 @@ void showRemoved(const client::RemovedEntry& name, JsonList* json) {
                    {"inode", name.inode.value},
                    {"until_ns", name.until.value},
                    {"kept_until_ns", name.purge.value},
-                   {"program", program},
+                   {"program", name.program},
                    {"exists", name.taken}});
     else
-        print(fmt::format("{}  {:<15}  {}{}{}\n", exactTime(name.until), program.empty() ? "-" : shownName(program),
+        print(fmt::format("{}  {:<15}  {}{}{}\n", exactTime(name.until), name.program.empty() ? "-" : shownName(name.program),
                           shownName(name.path), directory ? "/" : "", name.taken ? "  (exists again)" : ""));
 }
 
