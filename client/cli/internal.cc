@@ -1,5 +1,6 @@
 // internal man and internal completion: made from the declarations of the commands.
 #include <fmt/format.h>
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <map>
@@ -12,8 +13,7 @@ namespace {
 
 std::string pageName(const std::string& command) {
     std::string name = "skua-" + command;
-    for (char& c : name)
-        if (c == ' ') c = '-';
+    std::ranges::replace(name, ' ', '-');
     return name;
 }
 

@@ -9,12 +9,12 @@
 
 namespace skua::cli {
 
-Progress::Progress(Clock& clock) : clock_(clock), started_(clock.now()), terminal_(isatty(2)) {}
+Progress::Progress(Clock& clock) : clock_(clock), started_(clock.now()) {}
 
 double Progress::seconds() const { return static_cast<double>(clock_.now().value - started_.value) / 1e9; }
 
 void Progress::start() {
-    if (terminal_) tasks_.spawn(show());
+    if (isatty(2)) tasks_.spawn(show());
 }
 
 Task<> Progress::stop() {

@@ -20,7 +20,7 @@ private:
     void line() const;
     Clock& clock_;
     Monotonic started_;
-    bool terminal_ = false, shown_ = false;
+    bool shown_ = false;
     Event stop_;
     TaskGroup tasks_;
 };
