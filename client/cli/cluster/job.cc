@@ -50,14 +50,10 @@ int Job::start(const std::vector<std::string>& arguments) {
     return code;
 }
 
-std::string Job::state() const {
-    if (!keeper_.gone(name_)) return "running";
-    const std::string last = keeper_.lastLogLine(name_);
-    return last == kJobFinished || last == kJobFailed ? last : "stopped";
-}
-
 int Job::show() const {
-    const std::string now = state(), path = keeper_.logPath(name_);
+    const bool runs = !keeper_.gone(name_);
+    const std::string last = keeper_.lastLogLine(name_), path = keeper_.logPath(name_);
+    const std::string now = runs ? "running" : last == kJobFinished || last == kJobFailed ? last : "stopped";
     std::ifstream log(path);
     if (!log) return fail(fmt::format("you have not started {} in the background on this machine", title_));
     std::string latest, advice;
@@ -72,7 +68,7 @@ int Job::show() const {
         for (const std::string& line : {latest, advice})
             if (!line.empty()) print(line + "\n");
     }
-    return now == "running" || now == kJobFinished ? kFine : kFailed;
+    return runs || now == kJobFinished ? kFine : kFailed;
 }
 
 int Job::stop() const {

@@ -19,7 +19,6 @@ public:
     int stop() const;
 
 private:
-    std::string state() const;
     const std::string config_, title_, name_;
     const bool json_;
     local::LocalCluster keeper_;

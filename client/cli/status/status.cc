@@ -1,7 +1,6 @@
 // status: adds what only this machine knows to the cluster's status. status_text.h puts it into words.
 #include <fmt/format.h>
 #include <ctime>
-#include <sstream>
 #include "client/admin/status/troubles.h"
 #include "client/cli/all.h"
 #include "client/cli/status/status_text.h"
@@ -101,10 +100,7 @@ int withProcessOrAdvice(const Settings& settings, const ProcessWork& work, net::
     const auto ring = Ring::makeOrExit({.entries = 64});
     admin::Connections servers(*ring, *key);
     const auto silent = runBlocking(*ring, admin::silentRegistries(servers.pool(), *registry));
-    std::istringstream lines(notWorkingText(*registry, silent)); // fail() shows line breaks as '\\012'
-    std::string line;
-    if (std::getline(lines, line)) (void)fail(line);
-    while (std::getline(lines, line)) printProgress(line);
+    printProgress("skua: " + notWorkingText(*registry, silent)); // fail() would show its line breaks as \012.
     return kFailed;
 }
 

@@ -302,9 +302,8 @@ std::string statusText(const StatusReport& report, bool details) {
     const Problems problems(report);
     std::string text = headline(report) + problems.cause();
     if (!report.why_no_space.empty()) text += "the space in use is unknown: " + report.why_no_space + "\n";
-    if (!report.upgrade.empty()) text += report.upgrade + "\n";
-    if (!report.shards.empty()) text += report.shards + "\n";
-    if (!report.keys.empty()) text += report.keys + "\n";
+    for (const std::string& line : {report.upgrade, report.shards, report.keys})
+        if (!line.empty()) text += line + "\n";
     text += report.expiring + report.missed_blocks;
     if (!report.unwritable.empty()) text += report.unwritable + "\n";
     text += problems.servers() + problems.disks() + problems.groups();

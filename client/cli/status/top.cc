@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 #include "client/admin/status/activity.h"
 #include "client/cli/all.h"
+#include "core/base/text.h"
 
 namespace skua::cli {
 
@@ -37,16 +38,13 @@ std::vector<const Json*> busiest(const Json& rows) {
 
 std::vector<std::string> linesOf(const Json& now, const admin::RepairReport& repairs) {
     const auto bytes = [&](const char* key) { return humanBytes(now["space"][key].get<u64>()); };
-    std::vector<std::string> lines;
     std::string first = fmt::format("read {}, written {}", flowOf(now, "read_bytes_per_s"), flowOf(now, "written_bytes_per_s"));
     if (!now["requests_per_s"].is_null()) first += fmt::format(", {} metadata requests/s", now["requests_per_s"].get<u64>());
-    lines.push_back(first);
+    std::vector<std::string> lines{first};
     lines.push_back(fmt::format("space: {} of {} used, {} free", bytes("used"), bytes("capacity"), bytes("free")));
     std::string repair = repairs.known ? repairs.text() : "repair: not every shard answers, or the key reaches only one volume\n";
     if (repair.empty()) repair = "repair: nothing to do\n";
-    for (std::size_t at = 0, end; (end = repair.find('\n', at)) != repair.npos; at = end + 1)
-        lines.push_back(repair.substr(at, end - at));
-    lines.push_back("");
+    for (const std::string_view line : splitAt(repair, '\n')) lines.emplace_back(line); // The last one is empty.
     lines.push_back(fmt::format("{:<24} {:>13} {:>13} {:>11} {:>6}", "SERVER", "READ", "WRITTEN", "REQUESTS/s", "LEADS"));
     for (const Json* s : busiest(now["servers"]))
         lines.push_back(fmt::format("{:<24} {:>13} {:>13} {:>11} {:>6}{}", shownName((*s)["name"].get<std::string>()),
