@@ -19,8 +19,7 @@ struct DiskWord {
 Task<Result<>> declare(Client& client, DiskWord o, DiskState state) {
     CO_TRY(const admin::NamedDisk disk, co_await admin::declareDisk(client, o.disk, state, o.force));
     std::string text = disk.text + ": " + admin::stateName(state);
-    if (disk.row.state == state) text += ", as before";
-    else text += std::string(", was ") + admin::stateName(disk.row.state);
+    text += disk.row.state == state ? ", as before" : std::string(", was ") + admin::stateName(disk.row.state);
     if (state == DiskState::kDead)
         text += fmt::format("; if it returns, `skua admin set-up --disk {}` uses it again", disk.row.id.value);
     print(text + "\n");

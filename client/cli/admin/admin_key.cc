@@ -40,23 +40,6 @@ Result<u8> rightsOf(const KeyOptions& o, bool confined) {
     return rights;
 }
 
-// An empty value must not make a key without that limit, as `--volume "$UNSET"` would.
-Result<registry::AddKey> requestOf(const KeyOptions& o, const Commands& all) {
-    TRY_OK(net::checkKeyName(o.name));
-    registry::AddKey add;
-    add.limits.key = o.name;
-    add.clear = o.clear;
-    if (all.given("--volume") && o.volume.empty()) return Error(Code::Invalid, "--volume takes the path of a volume");
-    if (all.given("--volume")) TRY_OK(remotePath(o.volume));
-    TRY(add.limits.rights, rightsOf(o, all.given("--volume")));
-    if (all.given("--expires")) { TRY(add.lives_ns, lifeOf(o.expires)); }
-    if (all.given("--squash")) {
-        TRY(const client::Owner owner, ownerOf(o.squash));
-        add.limits.squash = {owner.uid, owner.gid};
-    }
-    return add;
-}
-
 // Before the registry is changed: otherwise the key would exist, and nobody would have it.
 Result<> checkOutput(const std::string& path, const std::string& name) {
     if (path.empty()) return Ok{};
@@ -117,15 +100,6 @@ Task<Result<>> showKey(KeyWork& work, KeyOptions o) {
     co_return Ok{};
 }
 
-Result<registry::RotateKey> rotationOf(const KeyOptions& o, const Commands& all) {
-    TRY_OK(net::checkKeyName(o.name));
-    registry::RotateKey rotate;
-    rotate.name = o.name;
-    TRY(rotate.keep_ns, ofOption("--keep", parseDuration(o.keep)));
-    if (all.given("--expires")) { TRY(rotate.lives_ns, lifeOf(o.expires)); }
-    return rotate;
-}
-
 Task<Result<>> rotateKey(KeyWork& work, KeyOptions o, registry::RotateKey request) {
     CO_TRY_OK(checkOutput(o.output, request.name));
     CO_TRY(const net::KeyRow key, admin::keyNamed(work.list, request.name));
@@ -177,14 +151,37 @@ void nameAndOutput(Flags& f, KeyOptions& o) {
     f.option("-o,--output", o.output, "Write the key to this file instead of printing it");
 }
 
+// An empty value must not make a key without that limit, as `--volume "$UNSET"` would.
+Result<int> runAdd(const Commands& all, const KeyOptions& o) {
+    TRY_OK(net::checkKeyName(o.name));
+    registry::AddKey add;
+    add.limits.key = o.name;
+    add.clear = o.clear;
+    if (all.given("--volume") && o.volume.empty()) return Error(Code::Invalid, "--volume takes the path of a volume");
+    if (all.given("--volume")) TRY_OK(remotePath(o.volume));
+    TRY(add.limits.rights, rightsOf(o, all.given("--volume")));
+    if (all.given("--expires")) { TRY(add.lives_ns, lifeOf(o.expires)); }
+    if (all.given("--squash")) {
+        TRY(const client::Owner owner, ownerOf(o.squash));
+        add.limits.squash = {owner.uid, owner.gid};
+    }
+    return withKeyList(all.settings, [&](KeyWork& work) { return addKey(work, o, add); });
+}
+
+Result<int> runRotate(const Commands& all, const KeyOptions& o) {
+    TRY_OK(net::checkKeyName(o.name));
+    registry::RotateKey request;
+    request.name = o.name;
+    TRY(request.keep_ns, ofOption("--keep", parseDuration(o.keep)));
+    if (all.given("--expires")) { TRY(request.lives_ns, lifeOf(o.expires)); }
+    return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, o, request); });
+}
+
 void addKeyAdd(Commands& all) {
     auto o = std::make_shared<KeyOptions>();
     Flags& f = all.add("admin key add", "Makes a named key, and prints the one file that its client needs",
                        "skua admin key add lab-1 --volume /lab --squash 1000:1000 --expires 90d > lab-1.conf",
-                       [&all, o]() -> Result<int> {
-                           TRY(const auto request, requestOf(*o, all));
-                           return withKeyList(all.settings, [&](KeyWork& work) { return addKey(work, *o, request); });
-                       });
+                       [&all, o] { return runAdd(all, *o); });
     nameAndOutput(f, *o);
     f.option("--volume", o->volume, "The key reaches only this volume, which it sees as / (default: all files)");
     f.flag("--read-only", o->read_only, "The key cannot change anything");
@@ -197,10 +194,7 @@ void addKeyAdd(Commands& all) {
 void addKeyRotate(Commands& all) {
     auto o = std::make_shared<KeyOptions>();
     Flags& f = all.add("admin key rotate", "Makes a new version of a key, and prints its file",
-                       "skua admin key rotate lab-1 > lab-1.conf", [&all, o]() -> Result<int> {
-                           TRY(const auto request, rotationOf(*o, all));
-                           return withKeyList(all.settings, [&](KeyWork& work) { return rotateKey(work, *o, request); });
-                       });
+                       "skua admin key rotate lab-1 > lab-1.conf", [&all, o] { return runRotate(all, *o); });
     nameAndOutput(f, *o);
     f.option("--keep", o->keep, "The present version works for this time; 0: it ends at once");
     f.option("--expires", o->expires, "The key ends after this time from now, or `never` (default: as before)");
