@@ -94,28 +94,28 @@ Result<int> benchIo(client::Process& process, const IoFlags& flags) {
     return kFine;
 }
 
+Result<int> runBenchIo(const Settings& settings, IoFlags o) {
+    if (o.streams < 1 || o.streams > 64) return usage("--streams takes 1 to 64");
+    if (o.rounds < 1 || o.rounds > 100) return usage("--rounds takes 1 to 100");
+    if (o.mib < 1) return usage("--mib takes at least 1");
+    if (o.mib > 1u << 30) return usage("--mib takes at most 1073741824");
+    if (!(o.seconds > 0 && o.seconds <= 60)) return usage("--seconds takes more than 0 and at most 60");
+    if (o.small_kib < 1 || o.small_kib > 1024) return usage("--small-kib takes 1 to 1024");
+    for (const std::string& name : o.workloads)
+        if (name != "sequential" && name != "random" && name != "small" && name != "mixed")
+            return usage("--workload takes sequential, random, small or mixed");
+    if (o.small_kib != IoFlags().small_kib && !o.workloads.empty() && std::ranges::count(o.workloads, "small") == 0)
+        return usage("--small-kib is only for the workload small");
+    TRY(o.path, ofOption("--path", remotePath(o.path)));
+    return withProcess(settings, [&](client::Process& process) { return benchIo(process, o); });
+}
+
 } // namespace
 
 void addBenchIo(Commands& all) {
     auto o = std::make_shared<IoFlags>();
-    Flags& f =
-        all.add("bench io", "Measures how fast this client writes and reads", "skua bench io --mib 1024 --disk /data", [&all, o] {
-            if (o->streams < 1 || o->streams > 64) return usage("--streams takes 1 to 64");
-            if (o->rounds < 1 || o->rounds > 100) return usage("--rounds takes 1 to 100");
-            if (o->mib < 1) return usage("--mib takes at least 1");
-            if (o->mib > 1u << 30) return usage("--mib takes at most 1073741824");
-            if (!(o->seconds > 0 && o->seconds <= 60)) return usage("--seconds takes more than 0 and at most 60");
-            if (o->small_kib < 1 || o->small_kib > 1024) return usage("--small-kib takes 1 to 1024");
-            for (const std::string& name : o->workloads)
-                if (name != "sequential" && name != "random" && name != "small" && name != "mixed")
-                    return usage("--workload takes sequential, random, small or mixed");
-            if (o->small_kib != IoFlags().small_kib && !o->workloads.empty() && std::ranges::count(o->workloads, "small") == 0)
-                return usage("--small-kib is only for the workload small");
-            auto path = remotePath(o->path);
-            if (!path) return usage("--path: " + path.error().detail);
-            o->path = *path;
-            return withProcess(all.settings, [&](client::Process& process) { return benchIo(process, *o); });
-        });
+    Flags& f = all.add("bench io", "Measures how fast this client writes and reads", "skua bench io --mib 1024 --disk /data",
+                       [&all, o] { return runBenchIo(all.settings, *o); });
     f.option("--mib,--size-mib", o->mib, kInMib, "How much to write and read in each round, MiB");
     f.option("--streams", o->streams, "Number of files at the same time");
     f.option("--rounds", o->rounds, "Number of rounds; the median is shown");
