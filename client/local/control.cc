@@ -6,7 +6,6 @@
 #include <filesystem>
 #include <fstream>
 #include <set>
-#include <thread>
 #include "client/local/folder.h"
 #include "client/local/mounts.h"
 #include "client/mounts/driver_link.h"
@@ -15,8 +14,8 @@ namespace skua::local {
 
 namespace {
 
-constexpr u64 kWatchMs = 3000; // a process that ends meanwhile had been told to
-constexpr u64 kSignalMs = 10'000, kCommitMs = 90'000;
+constexpr u64 kWatchMs = 3000;    // a process that ends meanwhile had been told to
+constexpr u64 kRegisterMs = 1000; // without a registry, a server waits for longer
 
 // Returns whether all of them have ended within the limit.
 bool endAll(const LocalCluster& cluster, const std::vector<std::string>& names, int signal, u64 limit_ms) {
@@ -27,15 +26,13 @@ bool endAll(const LocalCluster& cluster, const std::vector<std::string>& names, 
 
 // A metadata server hears from the registry that it was locked out, and ends. Until then its log says nothing after `from`.
 Result<Started> startedForGood(const LocalCluster& cluster, const std::string& name, std::streamoff from) {
-    constexpr int kTurns = 100; // of 10 ms: without a registry it waits for longer
-    for (int i = 0; i < kTurns && cluster.running(name); i++) {
+    waitUntil(kRegisterMs, [&] {
         std::ifstream log(cluster.logPath(name), std::ios::binary);
         log.seekg(from);
-        bool registered = false;
-        for (std::string line; !registered && std::getline(log, line);) registered = line.find("registered id=") != line.npos;
-        if (registered) break;
-        std::this_thread::sleep_for(std::chrono::milliseconds(10));
-    }
+        for (std::string line; std::getline(log, line);)
+            if (line.contains("registered id=")) return true;
+        return !cluster.running(name);
+    });
     return cluster.stillRuns(name);
 }
 

@@ -20,7 +20,6 @@ namespace fs = std::filesystem;
 namespace {
 
 constexpr int kPatienceTurns = 1200; // of 50 ms, until the registry knows a new disk
-constexpr u64 kEndMs = 10'000;
 
 // What the others have, if there is room for that.
 u64 usualCapacity(const LocalCluster& cluster, u64 disks, const std::string& folder) {
@@ -45,24 +44,14 @@ Result<> mayBecome(const LocalCluster& cluster, const NewDisk& disk) {
     return Error(Code::Invalid, disk.folder + " was a disk of this cluster before; empty it to use it as a new one");
 }
 
-// None: no server has the folder.
-std::string serverOf(const LocalCluster& cluster, const std::string& folder) {
-    for (const std::string& name : cluster.names())
-        if (cluster.optionOf(name, "--dir") == folder) return name;
-    return {};
-}
-
 // The folders of this machine's servers, from the options that `skua setup` or a local cluster has stored.
 std::vector<std::string> serverFolders(const std::string& config) {
     if (config.empty()) return {};
     const LocalCluster here = LocalCluster::of(fs::absolute(config));
-    std::vector<std::string> words;
-    for (const std::string& name : here.names())
-        if (const auto command = here.commandOf(name)) words.insert(words.end(), command->begin(), command->end());
     std::vector<std::string> folders =
         setup::ServerEnv::parse(host::readWhole(here.path("server.env"))).list(setup::Service::kBlocks, "--dir");
-    for (std::size_t i = 1; i < words.size(); i++)
-        if (words[i - 1] == "--dir") std::ranges::copy(splitList(words[i]), std::back_inserter(folders));
+    for (const std::string& name : here.names())
+        std::ranges::copy(splitList(here.optionOf(name, "--dir")), std::back_inserter(folders));
     return folders;
 }
 
@@ -125,8 +114,9 @@ Result<AddedDisk> addDisk(const LocalCluster& cluster, const std::string& folder
         if (!fs::is_directory(folder, ec))
             return wholeError(Code::NotDirectory, folder + " is not a directory; create it on the disk that you want to use");
         disk.folder = fs::canonical(folder, ec).string();
-        if (const std::string user = serverOf(cluster, disk.folder); !user.empty() && user != disk.server)
-            return wholeError(Code::Exists, disk.folder + " is the disk of " + user + " already");
+        for (const std::string& name : names)
+            if (name != disk.server && cluster.optionOf(name, "--dir") == disk.folder)
+                return wholeError(Code::Exists, disk.folder + " is the disk of " + name + " already");
     }
     TRY_OK(mayBecome(cluster, disk));
     disk.capacity = capacity ? capacity : usualCapacity(cluster, number, folder.empty() ? cluster.dir() : disk.folder);
@@ -161,9 +151,9 @@ Result<std::string> retireServer(const std::string& config, const std::string& s
     const LocalCluster cluster = LocalCluster::of(fs::absolute(config));
     const auto command = cluster.commandOf(server);
     if (!command) return std::string();
-    if (cluster.signal(server, SIGTERM) && !cluster.waitGone(server, kEndMs)) {
+    if (cluster.signal(server, SIGTERM) && !cluster.waitGone(server, kSignalMs)) {
         TRY_OK(cluster.signal(server, SIGKILL));
-        (void)cluster.waitGone(server, kEndMs);
+        (void)cluster.waitGone(server, kSignalMs);
     }
     TRY_OK(cluster.retire(server));
     return fmt::format("{} has ended, and `skua cluster up` does not start it again; its folder {} can be deleted", server,

@@ -12,6 +12,7 @@
 #include "core/base/config.h"
 #include "core/base/durable.h"
 #include "core/base/random.h"
+#include "core/base/text.h"
 #include "core/base/values.h"
 #include "core/net/security/keys.h"
 
@@ -31,9 +32,8 @@ u64 inodeOf(const std::string& path) {
 
 // Number N of "blocks-N"; none for "blocks-3.lost" and everything else.
 std::optional<u64> numberIn(const std::string& name, const std::string& kind) {
-    const std::string digits = name.starts_with(kind) ? name.substr(kind.size()) : std::string();
-    if (digits.empty() || digits.size() > 4 || digits.find_first_not_of("0123456789") != digits.npos) return std::nullopt;
-    return std::strtoull(digits.c_str(), nullptr, 10);
+    if (!name.starts_with(kind) || name.size() > kind.size() + 4) return std::nullopt;
+    return fromDigits(name.substr(kind.size()));
 }
 
 // So many servers of a kind were made here: by their folders, or by their commands where their data is elsewhere.

@@ -1,6 +1,5 @@
 #include "client/local/local_cluster.h"
 
-#include <arpa/inet.h>
 #include <fcntl.h>
 #include <fmt/format.h>
 #include <sys/file.h>
@@ -18,6 +17,7 @@
 #include "client/host/files.h"
 #include "core/base/config.h"
 #include "core/base/durable.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::local {
 
@@ -35,22 +35,17 @@ bool wasLockedOut(const std::string& last_log_line) {
 
 namespace {
 
-constexpr u64 kEndingMs = 10'000; // until what is ending has ended
 constexpr u64 kOthersMs = 30'000; // until another command has started the same process
 constexpr u64 kHeldMs = 2'000;    // until a folder is let go that nobody we know of has
 constexpr u64 kListenMs = 10'000; // until a daemon listens
 
 // The same port again, if nobody took it meanwhile: clients and servers that know it go on at once.
 bool canListen(const std::string& address) {
-    const auto colon = address.rfind(':');
-    if (colon == address.npos || address.compare(0, colon, "127.0.0.1") != 0) return false;
-    sockaddr_in at{};
-    at.sin_family = AF_INET;
-    at.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-    at.sin_port = htons(static_cast<u16>(std::strtoul(address.c_str() + colon + 1, nullptr, 10)));
+    const auto at = net::parseAddress({address});
+    if (!at || !address.starts_with("127.0.0.1:")) return false;
     const int fd = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), on = 1;
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
-    const bool fine = ::bind(fd, reinterpret_cast<sockaddr*>(&at), sizeof at) == 0 && ::listen(fd, 1) == 0;
+    const bool fine = ::bind(fd, at->get(), at->size) == 0 && ::listen(fd, 1) == 0;
     ::close(fd);
     return fine;
 }
@@ -238,20 +233,16 @@ Result<> LocalCluster::writeConfig(const Config& config) const {
 
 Result<> LocalCluster::mayStart(const LocalProcess& process) const {
     const std::string& name = process.name;
-    if (!waitUntil(kEndingMs, [&] { return life(name) != Life::kEnding; }))
+    if (!waitUntil(kSignalMs, [&] { return life(name) != Life::kEnding; }))
         return Error(Code::Busy, fmt::format("{0} was told to end, but still runs (pid {1}); `skua cluster kill {0}` ends it",
                                              name, pidOf(name).value_or(0)));
     if (running(name)) return Ok{};
     // Its pid file may be lost, or of another machine: the lock on its data tells.
-    for (std::size_t i = 0; i + 1 < process.command.size(); i++) {
-        if (process.command[i] != "--dir") continue;
-        const std::string& folder = process.command[i + 1];
-        int holder = 0;
-        if (!waitUntil(kHeldMs, [&] { return (holder = holderOf(folder)) == 0; }))
-            return Error(Code::Busy, fmt::format("the folder {} of {} is in use by process {}; end that process first", folder,
-                                                 name, holder));
-    }
-    return Ok{};
+    const std::string folder = valueAfter(process.command, "--dir");
+    int holder = 0;
+    if (folder.empty() || waitUntil(kHeldMs, [&] { return (holder = holderOf(folder)) == 0; })) return Ok{};
+    return Error(Code::Busy,
+                 fmt::format("the folder {} of {} is in use by process {}; end that process first", folder, name, holder));
 }
 
 Result<std::string> LocalCluster::setAside(const LocalProcess& process) const {
@@ -291,15 +282,12 @@ Result<Started> LocalCluster::serve(LocalProcess process, u64 watch_ms) const {
     const std::string kept = addressPath(process.name) + ".old";
     if (!before.empty()) std::rename(addressPath(process.name).c_str(), kept.c_str());
     TRY_OK(start(process));
-    for (u64 ms = 0; ms < kListenMs && address(process.name).empty(); ms += 2) {
-        if (!running(process.name)) {
-            std::rename(kept.c_str(), addressPath(process.name).c_str());
-            return Error(Code::Unavailable, process.name + " ended while it started: " + lastLogLine(process.name));
-        }
-        usleep(2000);
-    }
-    if (address(process.name).empty())
+    if (!waitUntil(kListenMs, [&] { return !address(process.name).empty() || !running(process.name); }))
         return Error(Code::Unavailable, process.name + " runs, but does not accept connections: " + lastLogLine(process.name));
+    if (address(process.name).empty()) {
+        std::rename(kept.c_str(), addressPath(process.name).c_str());
+        return Error(Code::Unavailable, process.name + " ended while it started: " + lastLogLine(process.name));
+    }
     ::unlink(kept.c_str());
     if (process.name.starts_with("registry-")) {
         TRY(const FileLock alone, FileLock::take(path("run/configure.lock"), kOthersMs)); // several may start at once

@@ -23,6 +23,8 @@ using admin::explained;
 using admin::Tell;
 using admin::wholeError;
 
+inline constexpr u64 kSignalMs = 10'000; // until a process has ended after a signal
+inline constexpr u64 kCommitMs = 90'000; // until a driver has committed what it has, and ended
 inline constexpr const char* kGateway = "s3-0";
 inline bool isMount(const std::string& name) { return name.starts_with("mount"); }
 

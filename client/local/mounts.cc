@@ -27,7 +27,6 @@ namespace {
 
 constexpr int kReadyMs = 60'000; // until the driver serves
 constexpr std::size_t kShownUsers = 5;
-constexpr u64 kEndMs = 90'000; // until it has committed what it has, and ended
 
 // The kernel has let go of the driver, or never had one.
 bool hungUp(int wrong) { return wrong == ENOTCONN || wrong == ECONNABORTED; }
@@ -81,7 +80,7 @@ bool servesElsewhere(const LocalCluster& keeper, const MountPoint& mount) {
     if (!pid) return false;
     if (const auto here = client::DriverLink::toMount(mount.point); here && here->pid() == *pid) return false;
     auto link = client::DriverLink::toProcess(*pid);
-    return link && link->awaitCommits(kEndMs).state == client::DriverState::kServes;
+    return link && link->awaitCommits(kCommitMs).state == client::DriverState::kServes;
 }
 
 // The programs that keep files or a folder of the mount open: "bash (pid 12)".
@@ -192,7 +191,7 @@ std::vector<MountPoint> mountsOf(const LocalCluster& keeper) {
         if (!isMount(name)) continue;
         const std::string line = host::firstLine(keeper.runPath(name, ".transport"));
         const auto equals = line.find("transport=");
-        MountPoint m;
+        MountPoint& m = all.emplace_back();
         m.name = name;
         m.point = host::firstLine(keeper.runPath(name, ".point"));
         if (equals != line.npos) m.transport = line.substr(equals + 10);
@@ -202,7 +201,6 @@ std::vector<MountPoint> mountsOf(const LocalCluster& keeper) {
             std::getline(waiting >> std::ws, w.which);
             m.waiting.push_back(w);
         }
-        all.push_back(std::move(m));
     }
     return all;
 }
@@ -228,7 +226,7 @@ Result<> mountNow(MountWish wish, const Tell& warn) {
         TRY(const bool serves, servesAlready(keeper, name, wish, warn));
         if (serves) return Ok{};
         // It is ending; or the mount was taken away, and it commits what it has.
-        if (!keeper.waitGone(name, kEndMs))
+        if (!keeper.waitGone(name, kCommitMs))
             return Error(Code::Busy, fmt::format("the previous driver of {} still runs (pid {}); its log is {}", point,
                                                  keeper.pidOf(name).value_or(0), keeper.logPath(name)));
         ended = true;
@@ -258,18 +256,17 @@ Result<client::Unmounted> unmountNow(const std::string& config, const std::strin
     if (!type.empty() && !type.starts_with("fuse.skua"))
         return Error(Code::Invalid, fmt::format("{} is not a SkuaFS mount, but has type {}", point, type));
     if (!keeper) { // /etc/fstab or another user has mounted it
-        auto done = client::unmountCommitted(point, {.lazy = lazily});
-        if (done.code() == Code::Busy) return inUse(point);
-        return done;
+        const auto done = client::unmountCommitted(point, {.lazy = lazily});
+        return done.code() == Code::Busy ? inUse(point) : done;
     }
     // Without a type it was taken away by somebody else, and its driver may still commit.
     if (!type.empty()) {
         const auto detached = client::detachMount(point, {.lazy = lazily});
         if (!detached) return detached.code() == Code::Busy ? inUse(point) : detached.error();
     }
-    u64 wait_ms = lazily ? 10'000 : kEndMs;
+    u64 wait_ms = lazily ? 10'000 : kCommitMs;
     if (driver && !lazily) {
-        const client::DriverAnswer answer = driver->awaitCommits(kEndMs);
+        const client::DriverAnswer answer = driver->awaitCommits(kCommitMs);
         if (answer.state == client::DriverState::kServes) {
             if (answer.uncommitted.empty()) return client::Unmounted::kStillServes;
             return Error(Code::Io, point + " is unmounted, but " + answer.uncommitted);

@@ -11,6 +11,7 @@
 #include <filesystem>
 #include <sstream>
 #include "client/host/files.h"
+#include "core/base/text.h"
 
 namespace skua::local {
 
@@ -27,18 +28,12 @@ struct Stat {
 };
 
 Stat statOf(const std::string& path) {
-    Stat s;
     const std::string text = host::readWhole(path);
-    const auto close = text.rfind(')'); // the name before it may hold anything
-    if (close == text.npos || close + 2 >= text.size()) return s;
-    std::istringstream in(text.substr(close + 2));
-    std::string field;
-    for (int i = 3; i <= 22 && in >> field; i++) {
-        if (i == 3) s.state = field[0];
-        if (i == 9) s.flags = std::strtoull(field.c_str(), nullptr, 10);
-        if (i == 22) s.started = std::strtoull(field.c_str(), nullptr, 10);
-    }
-    return s;
+    const auto close = text.rfind(") "); // the name before it may hold anything
+    if (close == text.npos) return {};
+    const auto fields = splitAt(std::string_view(text).substr(close + 2), ' '); // from field 3 on
+    if (fields.size() <= 22 - 3) return {};
+    return {text[close + 2], fromDigits(fields[9 - 3]).value_or(0), fromDigits(fields[22 - 3]).value_or(0)};
 }
 
 bool dead(char state) { return state == 0 || state == 'Z' || state == 'X' || state == 'x'; }
