@@ -18,24 +18,20 @@ struct Letter {
 
 std::vector<EnvWord> splitWords(const std::vector<Letter>& value) {
     std::vector<EnvWord> words;
-    std::optional<EnvWord> word;
     char quote = 0;
-    bool escaped = false;
+    bool escaped = false, in_word = false;
     for (const Letter& letter : value) {
-        if (!escaped && !quote && separatesWords(letter.c)) {
-            if (word) words.push_back(std::move(*word));
-            word.reset();
-            continue;
-        }
-        if (!word) word = EnvWord{{}, letter.begin, letter.end};
-        word->end = letter.end;
-        if (escaped) word->text += letter.c, escaped = false;
+        const bool separates = !escaped && !quote && separatesWords(letter.c);
+        if (!separates && !in_word) words.push_back({{}, letter.begin, letter.end});
+        in_word = !separates;
+        if (separates) continue;
+        words.back().end = letter.end;
+        if (escaped) words.back().text += letter.c, escaped = false;
         else if (letter.c == '\\') escaped = true;
         else if (quote && letter.c == quote) quote = 0;
         else if (!quote && (letter.c == '"' || letter.c == '\'')) quote = letter.c;
-        else word->text += letter.c;
+        else words.back().text += letter.c;
     }
-    if (word) words.push_back(std::move(*word));
     return words;
 }
 

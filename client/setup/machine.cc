@@ -4,7 +4,6 @@
 #include <fmt/ranges.h>
 #include <ifaddrs.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 #include <cerrno>
 #include <cstring>
@@ -36,9 +35,7 @@ std::vector<std::string> ownAddresses() {
         net::SocketAddress at;
         at.size = a->ifa_addr->sa_family == AF_INET ? sizeof(sockaddr_in) : sizeof(sockaddr_in6);
         std::memcpy(&at.storage, a->ifa_addr, at.size);
-        std::string text = at.text().text;
-        text.resize(text.rfind(':'));
-        out.push_back(text.starts_with('[') ? text.substr(1, text.size() - 2) : text);
+        out.push_back(hostOf(at.text().text));
     }
     ::freeifaddrs(all);
     return out;
@@ -53,11 +50,8 @@ Result<DiskFacts> lookAt(const std::string& path) {
     if (!disk.folder) return disk;
     disk.on_root = ::stat("/", &root) == 0 && own.st_dev == root.st_dev;
     disk.device = own.st_dev;
-    struct statvfs space{};
-    if (::statvfs(disk.path.c_str(), &space) == 0) {
-        disk.free = static_cast<u64>(space.f_bavail) * space.f_frsize;
-        disk.size = static_cast<u64>(space.f_blocks) * space.f_frsize;
-    }
+    disk.free = host::freeBytes(disk.path);
+    if (const fs::space_info space = fs::space(disk.path, ec); !ec) disk.size = space.capacity;
     for (const auto& entry : fs::directory_iterator(disk.path, ec)) // as blocks/store/disk.cc:format has it
         if (const std::string name = entry.path().filename(); name != "lost+found" && name != "LOCK" && name != "FORMAT.new")
             disk.content = name;
@@ -118,12 +112,14 @@ Result<> checkNameIsFree(const SetupPlan& plan) {
     auto ring = Ring::makeOrExit({.entries = 64});
     admin::Connections servers(*ring, net::Credentials::server(keys, "skua setup"));
     const std::string own = name.contains('-') ? "registry" + name.substr(name.find('-')) : name;
-    for (const std::string& address : plan.otherRegistries())
-        if (const auto reply = runBlocking(*ring, admin::hostStatusOf(servers.pool(), {address}, kSecond));
-            reply && reply->name == own)
+    for (const std::string& address : plan.registry) {
+        if (hostOf(address) == plan.address) continue;
+        const auto reply = runBlocking(*ring, admin::hostStatusOf(servers.pool(), {address}, kSecond));
+        if (reply && reply->name == own)
             return Error(Code::Exists,
                          fmt::format("the machine at {} has the same name, {}: change the host name of this one, or say --name",
                                      address, own));
+    }
     return Ok{};
 }
 

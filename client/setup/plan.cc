@@ -26,10 +26,6 @@ Result<std::string> withPort(const std::string& host, u64 port) {
     return parsed->text().text;
 }
 
-std::string hostOf(const std::string& address) {
-    const std::string host = address.substr(0, address.rfind(':'));
-    return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
-}
 u64 portOf(const std::string& address) { return std::strtoull(address.c_str() + address.rfind(':') + 1, nullptr, 10); }
 
 // What the cluster can lose, said when it is made: later it costs more to change.
@@ -280,15 +276,15 @@ void planFormat(const SetupWish& wish, const MachineFacts& machine, SetupPlan& p
 
 } // namespace
 
-std::vector<std::string> SetupPlan::others() const {
-    std::vector<std::string> out;
-    for (const std::string& one : otherRegistries()) out.push_back(hostOf(one));
-    return out;
+std::string hostOf(const std::string& address) {
+    const std::string host = address.substr(0, address.rfind(':'));
+    return host.starts_with('[') ? host.substr(1, host.size() - 2) : host;
 }
 
-std::vector<std::string> SetupPlan::otherRegistries() const {
-    std::vector<std::string> out = registry;
-    std::erase_if(out, [&](const std::string& one) { return hostOf(one) == address; });
+std::vector<std::string> SetupPlan::others() const {
+    std::vector<std::string> out;
+    for (const std::string& one : registry)
+        if (hostOf(one) != address) out.push_back(hostOf(one));
     return out;
 }
 

@@ -74,8 +74,9 @@ struct SetupPlan {
 
     // The machines of `registry` but this one.
     std::vector<std::string> others() const;
-    std::vector<std::string> otherRegistries() const; // the same with their ports
 };
+
+std::string hostOf(const std::string& address); // "[::1]:4711" -> "::1"
 
 // An Error's detail says what to do; then nothing is to be changed.
 Result<SetupPlan> planSetup(const SetupWish& wish, const MachineFacts& machine);

@@ -152,13 +152,13 @@ void ServerEnv::set(Service service, const std::string& flag, const std::string&
     else if (!value.empty()) splice(service, at + 1, at + 1 < words.size() && !words[at + 1].starts_with("--"), {value});
 }
 
-// Whether a change in place is right depends on the quotes around it. So each way is read back, the smallest change first.
 void ServerEnv::clear(Service service, const std::string& flag) {
     const auto& words = options(service);
     const auto found = std::ranges::find(words, flag);
     if (found != words.end()) splice(service, static_cast<std::size_t>(found - words.begin()), 1, {});
 }
 
+// Whether a change in place is right depends on the quotes around it. So each way is read back, the smallest change first.
 void ServerEnv::splice(Service service, std::size_t at, std::size_t removed, const std::vector<std::string>& added) {
     auto wanted = options_;
     auto& words = wanted[static_cast<std::size_t>(service)];

@@ -8,12 +8,12 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <algorithm>
 #include <cerrno>
 #include <csignal>
 #include <cstring>
 #include <filesystem>
 #include <map>
-#include <optional>
 #include "client/setup/plan.h"
 #include "core/net/sockets/address.h"
 
@@ -26,16 +26,6 @@ constexpr useconds_t kPollUs = 50'000;
 constexpr u64 kListenLimitMs = 20'000;
 constexpr unsigned kRestartSeconds = 2;
 
-struct ServiceUser {
-    uid_t uid = 0;
-    gid_t gid = 0;
-};
-
-std::optional<ServiceUser> serviceUser() {
-    const passwd* found = ::getpwnam(kServiceUser);
-    return found ? std::optional(ServiceUser{found->pw_uid, found->pw_gid}) : std::nullopt;
-}
-
 bool answers(const net::SocketAddress& at) {
     const int fd = ::socket(at.family(), SOCK_STREAM | SOCK_CLOEXEC, 0);
     const bool connected = fd >= 0 && ::connect(fd, at.get(), at.size) == 0;
@@ -44,15 +34,15 @@ bool answers(const net::SocketAddress& at) {
 }
 
 // Signals are blocked in the parent, and a child must not inherit that.
-pid_t startChild(const std::vector<std::string>& command, const std::optional<ServiceUser>& user) {
+pid_t startChild(const std::vector<std::string>& command, const passwd* user) {
     const auto words = host::pointersTo(command);
     const pid_t pid = ::fork();
     if (pid != 0) return pid;
     sigset_t none;
     sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    const bool may =
-        !user || ::geteuid() != 0 || (::setgroups(1, &user->gid) == 0 && ::setgid(user->gid) == 0 && ::setuid(user->uid) == 0);
+    const bool may = !user || ::geteuid() != 0 ||
+                     (::setgroups(1, &user->pw_gid) == 0 && ::setgid(user->pw_gid) == 0 && ::setuid(user->pw_uid) == 0);
     if (may) ::execv(words[0], words.data());
     ::_exit(127);
 }
@@ -60,15 +50,15 @@ pid_t startChild(const std::vector<std::string>& command, const std::optional<Se
 } // namespace
 
 Result<> giveToServers(const std::string& path, bool fresh) {
-    const auto user = serviceUser();
+    const passwd* user = ::getpwnam(kServiceUser);
     struct stat st{};
-    if (!user || ::stat(path.c_str(), &st) != 0 || (st.st_uid == user->uid && !fresh)) return Ok{};
+    if (!user || ::stat(path.c_str(), &st) != 0 || (st.st_uid == user->pw_uid && !fresh)) return Ok{};
     std::error_code ec;
     if (S_ISDIR(st.st_mode))
         for (const auto& entry : std::filesystem::recursive_directory_iterator(path, ec))
-            if (::lchown(entry.path().c_str(), user->uid, user->gid) != 0)
+            if (::lchown(entry.path().c_str(), user->pw_uid, user->pw_gid) != 0)
                 return Error(fromErrno(errno), fmt::format("{}: {}", entry.path().string(), std::strerror(errno)));
-    if (ec || ::chown(path.c_str(), user->uid, user->gid) != 0)
+    if (ec || ::chown(path.c_str(), user->pw_uid, user->pw_gid) != 0)
         return Error(fromErrno(errno), fmt::format("{}: {}", path, ec ? ec.message() : std::strerror(errno)));
     return Ok{};
 }
@@ -120,7 +110,7 @@ bool runInForeground(const ServerEnv& env, const std::vector<Service>& services,
     sigemptyset(&heard);
     for (const int signal : {SIGTERM, SIGINT, SIGCHLD}) sigaddset(&heard, signal);
     ::sigprocmask(SIG_BLOCK, &heard, nullptr);
-    const auto user = serviceUser();
+    const passwd* user = ::getpwnam(kServiceUser); // valid as long as nothing here looks up another user
     std::map<pid_t, Service> running;
     const auto begin = [&](Service service) {
         const auto command = commandLine(env, service);
@@ -128,14 +118,13 @@ bool runInForeground(const ServerEnv& env, const std::vector<Service>& services,
         if (pid > 0) running[pid] = service;
         return pid > 0;
     };
+    bool fine = std::ranges::all_of(services, begin);
     bool ending = false;
-    for (const Service service : services) ending = ending || !begin(service);
-    bool fine = !ending;
     const auto endAll = [&] {
         for (const auto& [pid, _] : running) ::kill(pid, SIGTERM);
         ending = true;
     };
-    if (ending) endAll();
+    if (!fine) endAll();
     while (!running.empty()) {
         int signal = 0;
         if (::sigwait(&heard, &signal) == 0 && signal != SIGCHLD && !ending) endAll();
