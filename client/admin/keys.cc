@@ -37,15 +37,13 @@ Task<> askServerAboutKeys(Client& client, net::Transport& servers, registry::Ser
 } // namespace
 
 Task<Result<>> waitForKeyLevel(Client& client) {
-    constexpr int kLooks = 100;
     for (int look = 1;; look++) {
         const auto levels = co_await askGroup<registry::GetLevels>(client, kRegistryGroup);
         if (!levels && levels.code() != Code::Invalid) co_return levels.error();
         if (levels && levels->ready >= levelFor(Feature::kVolumes)) co_return Ok{};
-        const bool soon = co_await client.metadata.features.comesSoon(Feature::kVolumes);
-        if (!soon || look == kLooks)
+        const bool again = co_await client.metadata.features.pauseFor(Feature::kVolumes, look);
+        if (!again)
             co_return Error(Code::NotSupported, "named keys need level 9: `skua admin upgrade` says how to raise the level");
-        co_await sleepFor(client.clock, 200 * kMillisecond);
     }
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <algorithm>
+#include "core/base/text.h"
 
 namespace skua::admin {
 
@@ -62,10 +63,9 @@ const char* stateName(registry::DiskState state) {
 Result<GroupId> groupNamed(const std::string& text) {
     if (text == "registry") return kRegistryGroup;
     if (text == "cdc") return kCoordinatorGroup;
-    const std::string digits = text.starts_with("shard:") ? text.substr(6) : std::string();
-    if (digits.empty() || digits.size() > 4 || digits.find_first_not_of("0123456789") != digits.npos)
-        return Error(Code::Invalid, "--group " + text + ": write registry, cdc or shard:NUMBER");
-    return groupOf(ShardId{static_cast<u16>(std::stoul(digits))});
+    const auto number = text.starts_with("shard:") && text.size() <= 10 ? fromDigits(text.substr(6)) : std::nullopt;
+    if (!number) return Error(Code::Invalid, "--group " + text + ": write registry, cdc or shard:NUMBER");
+    return groupOf(ShardId{static_cast<u16>(*number)});
 }
 
 std::string groupName(GroupId group) {

@@ -42,22 +42,20 @@ Result<> fits(const Client& client, const Backup& backup) {
 
 // Every group may take the backup; the least level of them and the registry.
 Task<Result<u32>> look(Client& client, u64 backup) {
-    const std::vector<GroupId> groups = restoredGroups(client);
+    std::vector<GroupId> groups = restoredGroups(client);
+    groups.push_back(kRegistryGroup);
     std::map<GroupId, backup::GetRestored::Reply> replies;
     GroupQueries queries(client);
-    const auto ask = [&](GroupId group) {
+    for (const GroupId group : groups)
         queries.add(group, backup::GetRestored{}, [&replies, group](const backup::GetRestored::Reply& reply) {
             replies[group] = reply;
             return Ok{};
         });
-    };
-    std::ranges::for_each(groups, ask);
-    ask(kRegistryGroup);
     CO_TRY_OK(co_await queries.all());
     u32 level = replies[kRegistryGroup].level;
     for (const GroupId group : groups) {
         const backup::GetRestored::Reply& r = replies[group];
-        if (!r.unused && r.restoring != backup && r.confirmed)
+        if (group != kRegistryGroup && !r.unused && r.restoring != backup && r.confirmed)
             co_return Error(Code::Exists, groupName(group) +
                                               " has metadata already: a backup is restored into empty metadata servers only "
                                               "(docs/operating/recovery.md, Restore a backup)");

@@ -37,18 +37,16 @@ Task<Result<>> askShard(Asking& all, ShardId shard) {
     shard::Endangered request;
     ContentId last;
     bool last_unreadable = false;
-    std::string why;
-    for (;;) {
-        if (all.end != 0 && all.client.clock.now().value >= all.end) {
-            all.found.complete = false;
-            break;
-        }
+    const auto giveUp = [&](const std::string& why) {
+        all.found.complete = false;
+        all.found.unjudged.insert(fmt::format("shard {}: {}", shard.value, why));
+        return Ok{};
+    };
+    while (all.end == 0 || all.client.clock.now().value < all.end) {
         request.lost = lostDisks(all.client.cluster, all.silent);
         auto reply = co_await all.client.metadata.caller.query(groupOf(shard), request);
-        if (!reply) {
-            why = reply.code() == Code::Invalid ? "it runs an older release" : reply.error().message();
-            break;
-        }
+        if (reply.code() == Code::Invalid) co_return giveUp("it runs an older release");
+        if (!reply) co_return giveUp(reply.error().message());
         for (const shard::EndangeredContent& c : reply->contents) {
             if (c.content != last) last_unreadable = false;
             all.found.contents += c.content != last;
@@ -56,19 +54,15 @@ Task<Result<>> askShard(Asking& all, ShardId shard) {
             all.found.unreadable += c.unreadable > 0 && !last_unreadable;
             last_unreadable = last_unreadable || c.unreadable > 0;
             last = c.content;
-            if (all.each) all.each({c.content, c.spans, c.unreadable});
+            if (all.each) all.each(c);
         }
-        if (reply->end) break;
-        if (std::pair(reply->content, reply->offset) <= std::pair(request.content, request.offset)) {
-            why = "its answers repeat themselves";
-            break;
-        }
+        if (reply->end) co_return Ok{};
+        if (std::pair(reply->content, reply->offset) <= std::pair(request.content, request.offset))
+            co_return giveUp("its answers repeat themselves");
         request.content = reply->content;
         request.offset = reply->offset;
     }
-    if (why.empty()) co_return Ok{};
     all.found.complete = false;
-    all.found.unjudged.insert(fmt::format("shard {}: {}", shard.value, why));
     co_return Ok{};
 }
 

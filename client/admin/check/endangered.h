@@ -24,12 +24,8 @@ struct Endangered {
     // Only of the unreadable ones, if they were counted with Silent::kIsLost.
     std::string textForNow() const;
 };
-// Consecutive spans of one content.
-struct EndangeredPart {
-    ContentId content;
-    u64 spans = 0, unreadable = 0; // those that are endangered, and those of them that cannot be read
-};
-enum class Silent { kWillReturn, kIsLost }; // how a disk counts that does not answer
+using EndangeredPart = shard::EndangeredContent; // consecutive spans of one content
+enum class Silent { kWillReturn, kIsLost };      // how a disk counts that does not answer
 // Whether that makes a difference now.
 bool anyDiskIsSilent(client::Cluster& cluster);
 // Asks all shards, several at once, for at most `limit_ns` (0: to the end). `each` may be null; it hears of a long content

@@ -127,6 +127,7 @@ Task<Result<Fsck>> fsck(Client& client) {
     Findings suspicious;
     std::set<std::string> own; // what the shards say of their own rows
     for (int n = 0; n < kLooks; n++) {
+        if (n > 0) co_await sleepFor(client.clock, kSecond);
         FsckJoin join(n == 0 ? nullptr : &suspicious);
         std::set<std::string> now_own;
         const ShardWork lookAt = [&](ShardId s) { return look(client, s, volumes, join, now_own); };
@@ -147,8 +148,6 @@ Task<Result<Fsck>> fsck(Client& client) {
             keepCommon(suspicious, now);
         }
         if (suspicious.empty() && (own.empty() || n > 0)) break;
-        if (n + 1 == kLooks) break;
-        co_await sleepFor(client.clock, kSecond);
     }
     found.problems.merge(own);
     for (const auto& [_, words] : suspicious) found.problems.insert(words);

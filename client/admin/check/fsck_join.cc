@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <array>
 #include <charconv>
+#include <span>
 #include <utility>
 #include "client/wording.h"
 
@@ -10,23 +11,18 @@ namespace skua::admin {
 
 namespace {
 
-// "entry 12 -3": takes N numbers behind the word off `text`.
-template <std::size_t N>
-bool numbers(std::string_view& text, std::array<i64, N>& out) {
-    for (i64& n : out) {
-        if (text.empty() || text[0] != ' ') return false;
-        text.remove_prefix(1);
-        u64 large = 0; // ids have 64 bits
-        const bool negative = text.starts_with('-');
-        const auto parsed = negative ? std::from_chars(text.data(), text.data() + text.size(), n)
-                                     : std::from_chars(text.data(), text.data() + text.size(), large);
+// "entry 12 -3": takes the numbers behind the word off `text`. Ids have 64 bits, so a negative count wraps around.
+bool numbers(std::string_view& text, std::span<u64> out) {
+    for (u64& n : out) {
+        if (!text.starts_with(' ')) return false;
+        const bool negative = text.starts_with(" -");
+        const auto parsed = std::from_chars(text.data() + (negative ? 2 : 1), text.data() + text.size(), n);
         if (parsed.ec != std::errc()) return false;
-        if (!negative) n = static_cast<i64>(large);
+        if (negative) n = -n;
         text.remove_prefix(static_cast<std::size_t>(parsed.ptr - text.data()));
     }
     return true;
 }
-u64 id(i64 n) { return static_cast<u64>(n); }
 
 // What a Record says of the inode `id`. The inode's own record comes first.
 enum Kind : u64 {
@@ -56,34 +52,29 @@ void keepCommon(Findings& suspicious, const Findings& now) {
 bool FsckJoin::take(std::string_view fact) {
     const std::string_view word = fact.substr(0, fact.find(' '));
     std::string_view rest = fact.substr(word.size());
+    std::array<u64, 5> n{};
+    const bool parsed = numbers(rest, std::span(n).first(word == "inode" ? 5 : word == "busy" ? 3 : 2));
+    if (word == "busy") {
+        if (!parsed || rest.empty()) return true; // a message on its way: what it will change is gone in the next look
+        const std::string name = client::shellQuoted(std::string(rest.substr(1)));
+        locks_[TxnId{n[0]}].emplace(fact,
+                                    fmt::format("the {}name {} in directory {} is locked by transaction {}, which has ended",
+                                                n[2] == 0 ? "" : "past ", name, n[1], n[0]));
+        return true;
+    }
+    if (!parsed || !rest.empty()) return false;
     if (word == "inode") {
-        std::array<i64, 5> n{};
-        if (!numbers(rest, n) || !rest.empty()) return false;
-        const u64 inode = id(n[0]), parent = id(n[3]), closed = n[4] != 0;
+        const u64 inode = n[0], parent = n[3], closed = n[4] != 0;
         facts_.add({inode, closed ? kClosed : kOpen, parent, static_cast<i32>(n[1]), static_cast<i32>(n[2])});
         if (InodeId{inode}.isDirectory() && inode != kRoot.value) facts_.add({parent, kBelow, inode, static_cast<i32>(closed)});
-        return true;
+    } else if (word == "entry" || word == "past") {
+        facts_.add({n[1], word == "past" ? kPast : kEntry, n[0]});
+        if (word == "entry" && InodeId{n[1]}.isDirectory()) facts_.add({n[0], kSubdirectory});
+    } else if (word == "in" || word == "from") {
+        facts_.add({n[0], word == "in" ? kIn : kFrom, n[1]});
+    } else {
+        return false;
     }
-    if (word == "entry" || word == "past") {
-        std::array<i64, 2> n{};
-        if (!numbers(rest, n) || !rest.empty()) return false;
-        facts_.add({id(n[1]), word == "past" ? kPast : kEntry, id(n[0])});
-        if (word == "entry" && InodeId{id(n[1])}.isDirectory()) facts_.add({id(n[0]), kSubdirectory});
-        return true;
-    }
-    if (word == "in" || word == "from") {
-        std::array<i64, 2> n{};
-        if (!numbers(rest, n) || !rest.empty()) return false;
-        facts_.add({id(n[0]), word == "in" ? kIn : kFrom, id(n[1])});
-        return true;
-    }
-    if (word != "busy") return false;
-    std::array<i64, 3> n{};
-    if (!numbers(rest, n) || rest.empty()) return true; // a message on its way: what it will change is gone in the next look
-    const std::string name = client::shellQuoted(std::string(rest.substr(1)));
-    locks_[TxnId{id(n[0])}].emplace(fact, (n[2] == 0 ? "the name " : "the past name ") + name + " in directory " +
-                                              std::to_string(id(n[1])) + " is locked by transaction " + std::to_string(id(n[0])) +
-                                              ", which has ended");
     return true;
 }
 

@@ -104,10 +104,8 @@ std::string planText(const std::vector<PlannedRecovery>& plan) {
     std::string text;
     for (const auto& [one, groups] : sets) {
         const std::string gone = joined(one->gone) + (one->gone.size() == 1 ? " does not work" : " do not work");
-        if (one->keep.empty()) text += fmt::format("{}: {}; {}\n", groupsText(groups), gone, one->refused);
-        else
-            text += fmt::format("{}: {}; will continue with the copy of {}\n", groupsText(groups),
-                                one->gone.empty() ? "it has no majority" : gone, one->keep);
+        const std::string outcome = one->keep.empty() ? one->refused : "will continue with the copy of " + one->keep;
+        text += fmt::format("{}: {}; {}\n", groupsText(groups), gone, outcome);
     }
     return text;
 }

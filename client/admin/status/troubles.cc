@@ -79,7 +79,8 @@ Task<> askAll(Asking& asking, std::vector<registry::ServerRow> rows) {
     for (const SlowPart& part : slowParts(asking.paces)) asking.all.push_back({part.server, part.text()});
 }
 
-Task<> askForMap(net::Pool& pool, std::string address, char& silent) {
+// Clears `address` if a server answers there.
+Task<> askForMap(net::Pool& pool, std::string& address) {
     net::GroupRequest question;
     question.group = kRegistryGroup;
     question.body.value = net::encodeRequest(registry::GetMap{});
@@ -88,7 +89,7 @@ Task<> askForMap(net::Pool& pool, std::string address, char& silent) {
     message.body = wire::encode(question);
     const net::Address to{address};
     const auto answer = co_await pool.call(to, std::move(message), kSecond);
-    silent = !answer;
+    if (answer) address.clear();
 }
 
 // On one machine one copy is what somebody chose who tries it out.
@@ -113,14 +114,11 @@ std::vector<Trouble> troublesOf(client::Process& process) {
 }
 
 Task<std::vector<std::string>> silentRegistries(net::Pool& pool, std::vector<std::string> registry) {
-    std::vector<std::string> silent;
-    std::vector<char> away(registry.size());
     TaskGroup asked;
-    for (std::size_t i = 0; i < registry.size(); i++) asked.spawn(askForMap(pool, registry[i], away[i]));
+    for (std::string& address : registry) asked.spawn(askForMap(pool, address));
     co_await asked.all();
-    for (std::size_t i = 0; i < registry.size(); i++)
-        if (away[i]) silent.push_back(registry[i]);
-    co_return silent;
+    std::erase(registry, "");
+    co_return registry;
 }
 
 bool isLocalCluster(const std::string& config) {
