@@ -16,6 +16,11 @@ bool Features::hasLevel(u32 level) {
 
 bool Features::lacks(Feature feature) const { return ready_ < levelFor(feature) && clock_.now() < lacksUntil_; }
 
+void Features::askAgain() {
+    lacksUntil_ = {clock_.now().value + 2 * kSecond}; // By then the cluster's level may have risen.
+    (void)hasAll();
+}
+
 // Shards reach a level a moment after the registry. One that has not would refuse a commit, or a whole batch.
 Task<bool> Features::shardsHaveLevel() {
     constexpr int kLooks = 100;
@@ -41,7 +46,6 @@ Task<> Features::askLevel(u32 wanted) {
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
     if (!levels) co_return;
     ready_ = levels->ready;
-    lacksUntil_ = {clock_.now().value + 2 * kSecond};
     level_ = std::min(ready_, std::max(level_, kProbed - 1));
     if (ready_ > level_ && wanted >= kProbed) {
         const bool reached = co_await shardsHaveLevel();

@@ -20,10 +20,11 @@ public:
     // For a feature of reads, which a shard answers as soon as its server knows them. This is true earlier than has().
     bool serversKnow(Feature feature) { return has(feature) || ready_ >= levelFor(feature); }
     bool hasAll() { return hasLevel(kLevel); }
-    // For a request that has another form for old shards. True only if the registry has said so in the last two seconds.
+    // For a request that has another form for old shards. True for two seconds after askAgain(), unless the registry
+    // reports the feature.
     bool lacks(Feature feature) const;
     // A shard has refused such a request.
-    void askAgain() { (void)hasAll(); }
+    void askAgain();
     // Asks the registry whether a feature that a shard has refused is about to begin, as it does in a new cluster.
     Task<bool> comesSoon(Feature feature);
     // For a command whose attempt number `look` was refused. True, after a pause: the feature comes soon, so try again.

@@ -63,9 +63,10 @@ Task<Result<shard::Unlink::Reply>> NameRequests::unlink(InodeId dir, std::string
     shard::Unlink request{dir, name, expected, hold, remover, version};
     auto reply = co_await uses_.leases.mutate(groupOf(dir.shard()), request);
     if ((reply.code() == Code::NotSupported || reply.code() == Code::Invalid) && remover.process != 0) {
-        uses_.features.askAgain();
+        const bool older = reply.code() == Code::NotSupported; // Invalid may also be about the name.
         request.remover = {};
         reply = co_await uses_.leases.mutate(groupOf(dir.shard()), request);
+        if (older || reply) uses_.features.askAgain();
     }
     co_return reply;
 }
