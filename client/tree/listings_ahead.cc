@@ -45,7 +45,8 @@ Task<Result<std::vector<shard::DirEntry>>> ListingsAhead::take() {
     CHECK(!order_.empty());
     readAhead();
     const auto at = order_.begin();
-    (void)co_await at->read.wait();
+    auto arrived = at->read.wait();
+    (void)co_await arrived;
     if (at->outcome && !at->pages.ended()) {
         at->outcome = co_await at->pages.rest(at->entries);
         if (at->outcome) completed(at);
