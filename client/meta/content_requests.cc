@@ -1,6 +1,7 @@
 // Compiled alone.
 #include "client/meta/content_requests.h"
 
+#include "client/meta/in_parallel.h"
 #include "core/data/names.h"
 
 namespace skua::client {
@@ -20,10 +21,6 @@ Task<Result<>> ContentRequests::checkNamed(InodeId dir, std::string name, InodeI
     co_return Ok{};
 }
 
-Task<> ContentRequests::checkInto(InodeId dir, std::string name, InodeId inode, Result<>& result) {
-    result = co_await checkNamed(dir, std::move(name), inode);
-}
-
 Task<Result<shard::Open::Reply>> ContentRequests::openNamed(InodeId dir, std::string name, InodeId inode, KnownContent known) {
     if (isAlias(inode)) co_return co_await open(inode, known);
     if (dir.shard() == inode.shard()) {
@@ -34,7 +31,7 @@ Task<Result<shard::Open::Reply>> ContentRequests::openNamed(InodeId dir, std::st
     }
     Result<> named = Ok{};
     TaskGroup meanwhile;
-    meanwhile.spawn(checkInto(dir, std::move(name), inode, named));
+    meanwhile.spawn(storeResult(checkNamed(dir, std::move(name), inode), named));
     auto reply = co_await open(inode, known);
     (void)co_await meanwhile.all();
     if (!named) co_return named.error();

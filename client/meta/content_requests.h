@@ -37,7 +37,6 @@ public:
     Task<Result<>> reportBad(BlockServiceId service, BlockId block);
 
 private:
-    Task<> checkInto(InodeId dir, std::string name, InodeId inode, Result<>& result);
     template <class R>
     Task<Result<typename R::Reply>> commit(GroupId group, R request, Commit when = Commit::kNow);
 

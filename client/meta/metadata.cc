@@ -1,25 +1,8 @@
 #include "client/meta/metadata.h"
 
+#include "client/meta/in_parallel.h"
+
 namespace skua::client {
-
-namespace {
-
-Task<> addUsageOf(net::GroupCaller& caller, ShardId shard, shard::Usage::Reply& sum, Error& error) {
-    shard::Usage request;
-    auto reply = co_await caller.query(groupOf(shard), request);
-    if (!reply) {
-        error = reply.error();
-        co_return;
-    }
-    sum.inodes += reply->inodes;
-    sum.files += reply->files;
-    sum.directories += reply->directories;
-    sum.bytes += reply->bytes;
-    sum.past_bytes += reply->past_bytes;
-    sum.garbage_blocks += reply->garbage_blocks;
-}
-
-} // namespace
 
 Metadata::Metadata(Clock& clock, net::Transport& transport, Cluster& map, ClientId client, Random random,
                    net::CallerLimits limits)
@@ -37,12 +20,13 @@ void Metadata::setLimits(net::LimitsPtr limits) {
 }
 
 Task<Result<shard::Usage::Reply>> Metadata::usage() {
+    const shard::Usage request;
+    const auto replies = co_await queryEachShard(caller, cluster.shards(), request);
     shard::Usage::Reply sum;
-    Error error;
-    TaskGroup group;
-    for (u16 s = 0; s < cluster.shards(); s++) group.spawn(addUsageOf(caller, ShardId{s}, sum, error));
-    (void)co_await group.all();
-    if (error.code != Code::Ok) co_return error;
+    for (const auto& reply : replies) {
+        CO_TRY_OK(reply);
+        sum.fields([&](auto&... total) { reply->fields([&](const auto&... part) { ((total += part), ...); }); });
+    }
     co_return sum;
 }
 

@@ -1,7 +1,7 @@
 #include "client/meta/snapshots.h"
 
 #include <sys/stat.h>
-#include "core/async/sync.h"
+#include "client/meta/in_parallel.h"
 
 namespace skua::client {
 
@@ -133,15 +133,11 @@ Task<Result<Attributes>> Snapshots::topIn(Scope index, cdc::SnapshotInfo snapsho
     co_return *reply.attributes[0];
 }
 
-Task<> Snapshots::topInto(Scope index, cdc::SnapshotInfo snapshot, Result<Attributes>& into) {
-    into = co_await topIn(index, std::move(snapshot));
-}
-
 Task<Result<std::string>> Snapshots::listIndex(Scope index, Names names, u64 cookie) {
     std::erase_if(names, [&](const cdc::SnapshotInfo& one) { return one.id.value + kFirstCookie <= cookie; });
     std::vector<Result<Attributes>> tops(names.size(), Code::NotFound);
     TaskGroup asking;
-    for (std::size_t n = 0; n < names.size(); n++) asking.spawn(topInto(index, names[n], tops[n]));
+    for (std::size_t n = 0; n < names.size(); n++) asking.spawn(storeResult(topIn(index, names[n]), tops[n]));
     co_await asking.all();
     shard::ReadDir::Reply reply{index.top, {}, true};
     for (std::size_t n = 0; n < names.size(); n++) {

@@ -55,7 +55,6 @@ private:
     Task<Result<std::string>> answerInSnapshot(Scope scope, ShardId shard, shard::SnapshotRead read);
     Task<Result<std::string>> answerInIndex(Scope index, shard::SnapshotRead read);
     Task<Result<Attributes>> topIn(Scope index, cdc::SnapshotInfo snapshot);
-    Task<> topInto(Scope index, cdc::SnapshotInfo snapshot, Result<Attributes>& into);
     Task<Result<std::string>> listIndex(Scope index, Names names, u64 cookie);
 
     Clock& clock_;

@@ -33,7 +33,4 @@ private:
 // and while a new leader of the registry listens, every shard is asked.
 Task<Result<std::vector<u64>>> inodesByShard(Cluster& cluster, net::GroupCaller& caller);
 
-// Has this one clearly more than the others?
-bool isCrowded(const std::vector<u64>& inodes, ShardId shard);
-
 } // namespace skua::client

@@ -2,6 +2,7 @@
 
 #include "cdc/messages.h"
 #include "client/meta/directory_pages.h"
+#include "client/tree/walker.h"
 #include "client/vfs/paths/path.h"
 #include "client/vfs/paths/path_error.h"
 
@@ -9,16 +10,12 @@ namespace skua::client {
 
 namespace {
 
-constexpr u16 kShardsAtOnce = 32;
-
-Task<> addTotalsOf(Metadata& metadata, ShardId shard, std::map<InodeId, shard::TotalsRow>& sums, Result<>& outcome) {
+Task<Result<>> addTotalsOf(Metadata& metadata, ShardId shard, std::map<InodeId, shard::TotalsRow>& sums) {
     for (shard::GetVolumes request;;) {
-        const auto reply = co_await metadata.caller.query(groupOf(shard), request);
-        if (!reply) outcome = reply.error();
-        if (!reply || reply->volumes.empty()) co_return;
-        for (const shard::VolumeTotals& one : reply->volumes) sums[one.volume] += one.totals;
-        if (reply->end) co_return;
-        request.after = reply->volumes.back().volume;
+        CO_TRY(const auto reply, co_await metadata.caller.query(groupOf(shard), request));
+        for (const shard::VolumeTotals& one : reply.volumes) sums[one.volume] += one.totals;
+        if (reply.end || reply.volumes.empty()) co_return Ok{};
+        request.after = reply.volumes.back().volume;
     }
 }
 
@@ -95,14 +92,11 @@ Task<Result<InodeId>> volumeAt(Metadata& metadata, std::string path) {
 
 Task<Result<std::map<InodeId, shard::TotalsRow>>> volumeTotals(Client& client) {
     std::map<InodeId, shard::TotalsRow> sums;
-    Result<> outcome = Ok{};
-    for (u16 next = 0; next < client.cluster.shards() && outcome;) {
-        TaskGroup shards;
-        for (u16 n = 0; n < kShardsAtOnce && next < client.cluster.shards(); n++)
-            shards.spawn(addTotalsOf(client.metadata, ShardId{next++}, sums, outcome));
-        co_await shards.all();
-    }
-    CO_TRY_OK(outcome);
+    Walker walker;
+    TaskGroup shards;
+    for (ShardId s{0}; s.value < client.cluster.shards(); s.value++)
+        co_await walker.visit(shards, addTotalsOf(client.metadata, s, sums));
+    CO_TRY_OK(co_await walker.join(shards));
     co_return sums;
 }
 

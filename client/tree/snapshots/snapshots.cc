@@ -1,6 +1,7 @@
 #include "client/tree/snapshots/snapshots.h"
 
 #include "client/meta/directory_pages.h"
+#include "client/meta/in_parallel.h"
 #include "client/tree/volumes.h"
 #include "client/vfs/paths/path_error.h"
 #include "core/data/names.h"
@@ -18,18 +19,6 @@ Task<Result<typename Request::Reply>> changeSnapshots(Client& client, Request re
     auto reply = co_await client.metadata.coordinate(Feature::kSnapshots, request);
     client.metadata.snapshots.forgetNames(request.volume);
     co_return reply;
-}
-
-Task<> askShard(Client& client, ShardId shard, InodeId volume, SnapshotState& state, Result<>& outcome) {
-    const shard::GetSnapshots request{volume};
-    const auto reply = co_await client.metadata.caller.query(groupOf(shard), request);
-    if (!reply) {
-        if (reply.code() != Code::NotSupported) outcome = reply.error();
-        co_return;
-    }
-    state.kept_bytes += reply->kept_bytes;
-    for (const SnapshotInfo& one : state.list.snapshots)
-        if (shard.value < one.shards && !std::ranges::binary_search(reply->snapshots, one.id)) state.incomplete.insert(one.id);
 }
 
 } // namespace
@@ -110,11 +99,15 @@ Task<Result<>> setSchedule(Client& client, VolumeRef volume, ScheduleChange chan
 Task<Result<SnapshotState>> inspectSnapshots(Client& client, VolumeRef volume) {
     SnapshotState state;
     CO_TRY(state.list, co_await listSnapshots(client, volume));
-    Result<> outcome = Ok{};
-    TaskGroup shards;
-    for (u16 n = 0; n < client.cluster.shards(); n++) shards.spawn(askShard(client, ShardId{n}, volume.id, state, outcome));
-    co_await shards.all();
-    CO_TRY_OK_AT(volume.path, outcome);
+    const shard::GetSnapshots request{volume.id};
+    const auto replies = co_await queryEachShard(client.metadata.caller, client.cluster.shards(), request);
+    for (std::size_t n = 0; n < replies.size(); n++) {
+        if (replies[n].code() == Code::NotSupported) continue;
+        CO_TRY_AT(volume.path, const auto reply, replies[n]);
+        state.kept_bytes += reply.kept_bytes;
+        for (const SnapshotInfo& one : state.list.snapshots)
+            if (n < one.shards && !std::ranges::binary_search(reply.snapshots, one.id)) state.incomplete.insert(one.id);
+    }
     if (state.incomplete.empty()) co_return state;
     // They may have been deleted meanwhile.
     CO_TRY(state.list, co_await listSnapshots(client, volume));

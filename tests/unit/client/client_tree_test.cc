@@ -55,10 +55,10 @@ TEST(Spread, DirectoriesStayInTheShardOfTheirParentUntilItHasClearlyMoreThanTheO
         EXPECT_EQ(w.run(w.client.metadata.names.mkdir(top, std::to_string(i), 0755, {}))->inode.shard(), top.shard());
     EXPECT_EQ(w.transport.asked["MakeDir"], before) << "the coordinator has no part in it";
     const std::vector<u64> inodes{1'000'000, 1'200'000, 1'800'000, 800'000};
-    EXPECT_FALSE(client::isCrowded(inodes, ShardId{1}));
-    EXPECT_TRUE(client::isCrowded(inodes, ShardId{2}));
-    EXPECT_FALSE(client::isCrowded({9'000, 0, 0, 0}, ShardId{0})) << "few inodes do no harm";
-    EXPECT_FALSE(client::isCrowded({}, ShardId{0}));
+    EXPECT_FALSE(std::ranges::binary_search(registry::crowdedShards(inodes), ShardId{1}));
+    EXPECT_TRUE(std::ranges::binary_search(registry::crowdedShards(inodes), ShardId{2}));
+    EXPECT_TRUE(registry::crowdedShards({9'000, 0, 0, 0}).empty()) << "few inodes do no harm";
+    EXPECT_TRUE(registry::crowdedShards({}).empty());
 }
 
 TEST(DeepTree, MakingAllDirectoriesOfAPathLooksEachUpOnce) {
