@@ -29,16 +29,10 @@ FileLocks::OfShard::OfShard(FileLocks& locks, ShardId shard)
                .needed = [this] { return files > 0 || !unanswered.empty(); },
                .renew = [&locks, shard] { return locks.keep(shard); }}) {}
 
-const std::vector<FileLock>& FileLocks::of(InodeId inode) const {
-    static const std::vector<FileLock> none;
+const FileLocks::File& FileLocks::fileOf(InodeId inode) const {
+    static const File none{};
     const auto file = files_.find(inode);
-    return file == files_.end() ? none : file->second.locks;
-}
-
-const std::vector<FileLock>& FileLocks::lost(InodeId inode) const {
-    static const std::vector<FileLock> none;
-    const auto file = files_.find(inode);
-    return file == files_.end() ? none : file->second.lost;
+    return file == files_.end() ? none : file->second;
 }
 
 Task<Result<std::optional<Attributes>>> FileLocks::set(InodeId inode, FileLock lock) {
@@ -142,10 +136,9 @@ Task<> FileLocks::answer(InodeId inode, u64 question, bool closing) {
 }
 
 Age FileLocks::sessionOf(InodeId inode) const {
-    const auto file = files_.find(inode);
-    if (file == files_.end()) return {};
-    if (file->second.lost_session != Age{}) return file->second.lost_session;
-    return file->second.locks.empty() ? Age{} : file->second.session;
+    const File& file = fileOf(inode);
+    if (file.lost_session != Age{}) return file.lost_session;
+    return file.locks.empty() ? Age{} : file.session;
 }
 
 void FileLocks::gaveUp(InodeId inode) {
@@ -205,10 +198,10 @@ Task<Result<>> FileLocks::renew(ShardId shard) {
 }
 
 bool FileLocks::hold(InodeId inode) const {
-    const auto file = files_.find(inode);
-    if (file == files_.end() || !file->second.atShard()) return false;
+    const File& file = fileOf(inode);
+    if (!file.atShard()) return false;
     const OfShard& s = shards_.at(inode.shard());
-    return file->second.session == s.id && s.session.valid();
+    return file.session == s.id && s.session.valid();
 }
 
 Task<Result<>> FileLocks::sure(InodeId inode) {
@@ -217,11 +210,6 @@ Task<Result<>> FileLocks::sure(InodeId inode) {
 }
 
 // --- lock leases -------------------------------------------------------------------------------------------
-
-FileLocks::File::Lease FileLocks::leaseOn(InodeId inode) const {
-    const auto file = files_.find(inode);
-    return file == files_.end() ? File::Lease::kNone : file->second.lease;
-}
 
 void FileLocks::setLease(InodeId inode, File::Lease lease) {
     File& file = files_[inode];

@@ -51,9 +51,11 @@ public:
     // This client grants the file's fcntl() locks by itself now.
     bool leased(InodeId inode) const { return leaseOn(inode) == File::Lease::kGranting; }
 
-    const std::vector<FileLock>& of(InodeId inode) const;   // that programs here have
-    const std::vector<FileLock>& lost(InodeId inode) const; // that programs here may believe to have
-    bool hold(InodeId inode) const;                         // nobody else can have got them
+    const std::vector<FileLock>& of(InodeId inode) const { return fileOf(inode).locks; } // that programs here have
+    const std::vector<FileLock>& lost(InodeId inode) const {
+        return fileOf(inode).lost;
+    }                               // that programs here may believe to have
+    bool hold(InodeId inode) const; // nobody else can have got them
     // Renews if need be; afterwards lost() is right. An error: the shard does not answer.
     Task<Result<>> sure(InodeId inode);
 
@@ -81,7 +83,8 @@ private:
     };
     OfShard& at(ShardId shard) { return shards_.try_emplace(shard, *this, shard).first->second; }
     void recount(InodeId inode, bool was_at_shard); // after each change of a file's locks or lease
-    File::Lease leaseOn(InodeId inode) const;
+    const File& fileOf(InodeId inode) const;        // It is empty if nothing is known of the inode.
+    File::Lease leaseOn(InodeId inode) const { return fileOf(inode).lease; }
     void setLease(InodeId inode, File::Lease lease);
     Task<std::optional<Attributes>> leaseIfOftenLocked(InodeId inode);
     Task<> returnLease(InodeId inode);

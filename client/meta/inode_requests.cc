@@ -36,35 +36,29 @@ Task<Result<Attributes>> InodeRequests::getAttr(InodeId inode) {
     co_return *reply.attributes[0];
 }
 
-Task<> InodeRequests::getAttrsOf(ShardId shard, std::vector<InodeId> inodes, std::vector<std::size_t> places,
+Task<> InodeRequests::getAttrsAt(std::span<const std::size_t> places, const std::vector<InodeId>& inodes,
                                  std::vector<std::optional<Attributes>>& into, Error& error) {
     constexpr std::size_t kAtOnce = 4096;
-    for (std::size_t from = 0; from < inodes.size(); from += kAtOnce) {
-        const std::size_t to = std::min(from + kAtOnce, inodes.size());
-        shard::GetAttr request;
-        request.inodes.assign(inodes.begin() + static_cast<std::ptrdiff_t>(from),
-                              inodes.begin() + static_cast<std::ptrdiff_t>(to));
-        auto reply = co_await leases_.query(groupOf(shard), request);
+    for (shard::GetAttr request; !places.empty(); places = places.subspan(request.inodes.size())) {
+        request.inodes.resize(std::min(places.size(), kAtOnce));
+        for (std::size_t i = 0; i < request.inodes.size(); i++) request.inodes[i] = inodes[places[i]];
+        auto reply = co_await leases_.query(groupOf(request.inodes[0].shard()), request);
         if (!reply) {
             error = reply.error();
             co_return;
         }
-        for (std::size_t i = 0; i < reply->attributes.size() && from + i < to; i++) into[places[from + i]] = reply->attributes[i];
+        for (std::size_t i = 0; i < reply->attributes.size() && i < request.inodes.size(); i++)
+            into[places[i]] = reply->attributes[i];
     }
 }
 
 Task<Result<std::vector<std::optional<Attributes>>>> InodeRequests::getAttrs(std::vector<InodeId> inodes) {
-    std::map<u16, std::pair<std::vector<InodeId>, std::vector<std::size_t>>> by_shard;
-    for (std::size_t i = 0; i < inodes.size(); i++) {
-        auto& [ids, places] = by_shard[inodes[i].shard().value];
-        ids.push_back(inodes[i]);
-        places.push_back(i);
-    }
+    std::map<ShardId, std::vector<std::size_t>> places;
+    for (std::size_t i = 0; i < inodes.size(); i++) places[inodes[i].shard()].push_back(i);
     std::vector<std::optional<Attributes>> all(inodes.size());
     Error error;
     TaskGroup group;
-    for (auto& [shard, of] : by_shard)
-        group.spawn(getAttrsOf(ShardId{shard}, std::move(of.first), std::move(of.second), all, error));
+    for (const auto& of_shard : places) group.spawn(getAttrsAt(of_shard.second, inodes, all, error));
     (void)co_await group.all();
     if (error.code != Code::Ok) co_return error;
     co_return all;
@@ -75,15 +69,13 @@ Task<Result<shard::ReadDir::Reply>> InodeRequests::readDir(InodeId dir, u64 cook
     CO_TRY(auto reply, co_await leases_.query(groupOf(dir.shard()), request));
     if (detail == Detail::kNames) co_return reply;
     std::vector<InodeId> elsewhere;
-    std::vector<std::size_t> places;
-    for (std::size_t i = 0; i < reply.entries.size(); i++)
-        if (!reply.entries[i].attributes) {
-            elsewhere.push_back(reply.entries[i].inode);
-            places.push_back(i);
-        }
+    for (const shard::DirEntry& entry : reply.entries)
+        if (!entry.attributes) elsewhere.push_back(entry.inode);
     if (elsewhere.empty()) co_return reply;
     CO_TRY(auto found, co_await getAttrs(std::move(elsewhere)));
-    for (std::size_t i = 0; i < places.size(); i++) reply.entries[places[i]].attributes = found[i];
+    auto next = found.begin();
+    for (shard::DirEntry& entry : reply.entries)
+        if (!entry.attributes) entry.attributes = *next++;
     co_return reply;
 }
 

@@ -1,6 +1,7 @@
 // InodeRequests: finds inodes, lists directories, and reads and changes attributes. It checks names before it sends them.
 #pragma once
 
+#include <span>
 #include "client/meta/features.h"
 #include "client/meta/leases.h"
 
@@ -41,7 +42,8 @@ public:
     Task<Result<>> hold(InodeId inode, bool release = false);
 
 private:
-    Task<> getAttrsOf(ShardId shard, std::vector<InodeId> inodes, std::vector<std::size_t> places,
+    // The inodes at these places live in one shard.
+    Task<> getAttrsAt(std::span<const std::size_t> places, const std::vector<InodeId>& inodes,
                       std::vector<std::optional<Attributes>>& into, Error& error);
 
     Leases& leases_;

@@ -36,10 +36,7 @@ bool Leases::holds(InodeId dir) {
     return tree && tree->leased(dir);
 }
 
-bool Leases::holdsNew(InodeId dir) {
-    const LeasedTree* tree = treeIn(dir.shard());
-    return tree && tree->leased(dir) && !tree->taken(dir);
-}
+bool Leases::holdsNew(InodeId dir) { return holds(dir) && !treeIn(dir.shard())->taken(dir); }
 
 bool Leases::anyTaken() const {
     return std::ranges::any_of(sessions_, [](const auto& one) { return one.second->hasTaken(); });

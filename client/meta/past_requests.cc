@@ -1,6 +1,7 @@
 #include "client/meta/past_requests.h"
 
 #include <algorithm>
+#include <set>
 #include "cdc/messages.h"
 #include "core/data/names.h"
 
@@ -11,7 +12,7 @@ Task<Result<std::vector<Version>>> PastRequests::versions(InodeId dir, std::stri
     shard::Versions request{dir, name};
     CO_TRY(auto past, co_await leases_.query(groupOf(dir.shard()), request));
     std::vector<Version> all;
-    std::vector<InodeId> files;
+    std::set<InodeId> files;
     for (auto& e : past.entries) {
         if (!e.attributes) {
             const auto elsewhere = co_await inodes_.getAttr(e.inode);
@@ -19,14 +20,12 @@ Task<Result<std::vector<Version>>> PastRequests::versions(InodeId dir, std::stri
         }
         const Attributes had = e.attributes.value_or(Attributes());
         all.push_back({Version::Kind::kEntry, e.name, e.inode, e.until, e.purge, had.mtime, had.size, e.inode.isDirectory()});
-        if (e.inode.isFile()) files.push_back(e.inode);
+        if (e.inode.isFile()) files.insert(e.inode);
     }
     shard::Lookup now{dir, name};
     auto current = co_await leases_.query(groupOf(dir.shard()), now);
     if (!current && current.code() != Code::NotFound) co_return current.error();
-    if (current && current->inode.isFile()) files.push_back(current->inode);
-    std::sort(files.begin(), files.end());
-    files.erase(std::unique(files.begin(), files.end()), files.end());
+    if (current && current->inode.isFile()) files.insert(current->inode);
     for (InodeId file : files) {
         auto contents = co_await contentsOf(file);
         if (contents.code() == Code::NotFound) continue;
@@ -39,18 +38,12 @@ Task<Result<std::vector<Version>>> PastRequests::versions(InodeId dir, std::stri
 
 Task<Result<std::vector<shard::PastEntry>>> PastRequests::list(InodeId dir) {
     std::vector<shard::PastEntry> all;
-    shard::ListPast request;
-    request.dir = dir;
-    request.limit = 1024;
-    for (;;) {
+    for (shard::ListPast request{dir, "", {}, 1024};;) {
         CO_TRY(auto some, co_await page(request));
-        if (!some.entries.empty()) {
-            request.after_name = some.entries.back().name;
-            request.after_until = some.entries.back().until;
-        }
-        const bool end = some.end || some.entries.empty();
-        for (auto& e : some.entries) all.push_back(std::move(e));
-        if (end) co_return all;
+        std::ranges::move(some.entries, std::back_inserter(all));
+        if (some.end || some.entries.empty()) co_return all;
+        request.after_name = all.back().name;
+        request.after_until = all.back().until;
     }
 }
 
