@@ -56,8 +56,7 @@ Client::Client(Clock& clock_, net::Transport& transport, ClientOptions options_)
 
 Task<Result<>> Client::start(u64 limit_ns) {
     cluster.start();
-    auto arrived = co_await cluster.waitForMap(limit_ns);
-    co_return arrived;
+    co_return co_await cluster.waitForMap(limit_ns);
 }
 
 Task<Result<>> Client::learnLimits() {
@@ -102,8 +101,7 @@ void Client::committed(const NewId& id) {
 Task<> Client::giveUp(NewId id) {
     if (!id.written) co_return;
     id.written->given_up = true;
-    std::vector<BlockRef> all = std::move(id.written->blocks);
-    id.written->blocks.clear();
+    std::vector<BlockRef> all = std::exchange(id.written->blocks, {});
     if (all.empty()) co_return;
     auto done = std::make_shared<Event>();
     services.background().spawn(abandonAll(metadata, std::move(all), done));

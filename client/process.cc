@@ -35,8 +35,8 @@ Error clusterError(Code code, std::string detail) {
 }
 
 // Asks every address who it is.
-Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
-    look = {};
+Task<Look> lookAt(net::Pool& pool, const Given& given) {
+    Look look;
     look.hopeless = true;
     const std::string question = net::encodeRequest(registry::GetMap{});
     for (const std::string& address : given.registry) {
@@ -52,7 +52,7 @@ Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
         if (!answer) {
             const Error& e = answer.error();
             why = e.detail.empty() ? e.message() : e.detail;
-            const bool other = why.find(net::kOfAnotherCluster) != why.npos;
+            const bool other = why.contains(net::kOfAnotherCluster);
             look.other_cluster = look.other_cluster || other;
             const bool refused = e.code == Code::Denied || why.contains(net::kIsSuspended);
             look.refused = look.refused || refused;
@@ -70,6 +70,7 @@ Task<> lookAt(net::Pool& pool, const Given& given, Look& look) {
         if (look.refused && look.why.contains(why.substr(address.size(), kMaxWhy / 2))) continue; // All refuse for one reason.
         look.why += (look.why.empty() ? "" : "; ") + why.substr(0, kMaxWhy);
     }
+    co_return look;
 }
 
 Error noMap(const Given& given, const Look& look) {
@@ -121,8 +122,7 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
             return Error(Code::NotFound,
                          "no cluster is configured; start one with `skua cluster up`, or name a configuration with --config FILE "
                          "or SKUA_CONFIG");
-        if (!registry) return registry.error();
-        client.registry = *registry;
+        TRY(client.registry, registry);
     }
     TRY(client.reservation_s, config.seconds("reservation"));
     Given given;
@@ -152,9 +152,8 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
         Process* self = process.get();
         self->client_->cluster.registryAway = [self] {
             const Monotonic now = self->ring_->now();
-            if (self->reading_ || now.value < self->read_.value + kReadEvery) return;
+            if (self->tasks_.running() > 0 || now.value < self->read_.value + kReadEvery) return;
             self->read_ = now;
-            self->reading_ = true;
             if (!self->reader_) self->reader_ = std::make_unique<Offload>(*self->ring_, 1, "config");
             self->tasks_.spawn(self->readAgain());
         };
@@ -163,10 +162,9 @@ Result<std::unique_ptr<Process>> Process::make(ProcessOptions options) {
     auto started = process->run(process->client_->start(std::min(kFirstLook, options.start_limit_ns)));
     bool told = false;
     while (!started) {
-        Look look;
         given.registry.clear();
         for (const net::Address& a : process->client_->cluster.registry()) given.registry.push_back(a.text);
-        process->run(lookAt(*process->pool_, given, look));
+        const Look look = process->run(lookAt(*process->pool_, given));
         const u64 now = process->ring_->now().value;
         if (process->client_->cluster.known()) break;
         if (look.hopeless || now >= end) return noMap(given, look);
@@ -184,11 +182,10 @@ Task<> Process::readAgain() {
     std::vector<std::string> registry;
     Offload::Job job = reader_->run([&] {
         const auto config = Config::load(file);
-        const auto found = config ? config->registry() : Result<std::vector<std::string>>(config.error());
-        if (found) registry = *found;
+        if (!config) return;
+        if (const auto found = config->registry()) registry = *found;
     });
     co_await job;
-    reading_ = false;
     client_->cluster.setRegistry(registry);
 }
 

@@ -66,10 +66,9 @@ private:
     std::unique_ptr<net::Pool> pool_;
     std::unique_ptr<Offload> coder_;  // one thread for each loop
     std::unique_ptr<Offload> reader_; // of the configuration: its file may be where reading takes long, be it in a mount of ours
-    bool reading_ = false;
     Monotonic read_;
     std::unique_ptr<Client> client_;
-    TaskGroup tasks_;
+    TaskGroup tasks_; // runs readAgain()
 };
 
 } // namespace skua::client

@@ -1,8 +1,8 @@
 #include "client/wording.h"
 
-#include <cctype>
 #include <cstdio>
 #include <cstring>
+#include "core/base/text.h"
 
 namespace skua::client {
 
@@ -73,8 +73,7 @@ std::string shellQuoted(const std::string& text) {
 std::string told(const Error& error) {
     const std::size_t colon = error.detail.rfind(": ");
     if (colon == std::string::npos) return error.message();
-    std::string last = error.detail.substr(colon + 2);
-    for (char& c : last) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
+    const std::string last = lowered(error.detail.substr(colon + 2));
     const bool vague = error.code == Code::Io || error.code == Code::Busy;
     return vague || last.starts_with(text(error.code)) ? error.detail : error.message();
 }

@@ -15,10 +15,8 @@ namespace {
 
 // "/d/.name.skua-1f3a", of a name that may be as long as names get.
 std::string temporaryFor(const std::string& local) {
-    const auto slash = local.rfind('/');
-    const std::string dir = slash == local.npos ? "" : local.substr(0, slash + 1),
-                      name = slash == local.npos ? local : local.substr(slash + 1);
-    return fmt::format("{}.{}.skua-{:04x}", dir, name.substr(0, 240), randomFromKernel() & 0xffff);
+    const std::size_t name = local.rfind('/') + 1; // 0 if there is no slash
+    return fmt::format("{}.{}.skua-{:04x}", local.substr(0, name), local.substr(name, 240), randomFromKernel() & 0xffff);
 }
 
 } // namespace

@@ -15,11 +15,10 @@ constexpr u64 kWrites = 4;         // under way
 constexpr u64 kSmall = 256u << 10; // files up to that are written without the ring
 
 struct Out {
-    Out(Ring& r, const OutOptions& o) : ring(r), options(o) {}
     Ring& ring;
     const OutOptions options;
     Semaphore permits{kWrites};
-    TaskGroup writes;
+    TaskGroup writes{};
     Result<> result = Ok{};
 };
 
@@ -93,7 +92,7 @@ Task<Result<>> copyAll(Out& out, FileReader& reader) {
 } // namespace
 
 Task<Result<>> copyOut(Ring& ring, FileReader& reader, OutOptions options) {
-    Out out(ring, options);
+    Out out{ring, options};
     auto copied = co_await copyAll(out, reader);
     co_await out.writes.all();
     if (!copied) co_return copied.error();

@@ -130,10 +130,9 @@ Task<Result<>> Copier::mergeRemoteDir(Job job, Traits traits, Attributes there) 
         set.uid = wanted.uid;
         set.gid = wanted.gid;
         CO_TRY_OK(co_await metadata_.inodes.setAttr(set));
-        traits.xattrs = acls(traits.xattrs);
-        const u32 whole = std::exchange(traits.attributes.mode, S_IFDIR | mode);
-        CO_TRY_OK(co_await setTraits(there.inode, traits));
-        traits.attributes.mode = whole;
+        Traits adopted{wanted, acls(traits.xattrs)};
+        adopted.attributes.mode = S_IFDIR | mode;
+        CO_TRY_OK(co_await setTraits(there.inode, adopted));
     } else if (mode != (there.mode & 07777)) {
         set.mode = mode;
         CO_TRY_OK(co_await metadata_.inodes.setAttr(set));

@@ -65,7 +65,7 @@ Result<u64> LocalSource::nextData() const {
 }
 
 void LocalSource::topUp() {
-    while (!ended_ && slots_.size() < kAhead && (positioned_ || !reading_)) {
+    while (!ended_ && slots_.size() < kAhead && (positioned_ || slots_.empty() || slots_.back()->ready.isSet())) {
         auto slot = std::make_unique<Slot>();
         slot->at = next_;
         slot->want = kLocalBuffer;
@@ -80,7 +80,7 @@ void LocalSource::topUp() {
                 if (!from || *from > next_) {
                     if (from) slot->hole = *from - next_;
                     else slot->result = from.error();
-                    slot->done = true;
+                    slot->ready.set();
                     ended_ = !from;
                     next_ = from ? *from : next_;
                     slots_.push_back(std::move(slot));
@@ -94,10 +94,8 @@ void LocalSource::topUp() {
         }
         slot->buffer = buffers_.take();
         next_ += slot->want;
-        reading_ = true;
-        Slot* const raw = slot.get();
         slots_.push_back(std::move(slot));
-        reads_.spawn(readSlot(raw));
+        reads_.spawn(readSlot(slots_.back().get()));
     }
 }
 
@@ -115,8 +113,6 @@ Task<> LocalSource::readSlot(Slot* slot) {
         }
         slot->got += static_cast<std::size_t>(*n);
     }
-    slot->done = true;
-    reading_ = false;
     slot->ready.set();
     if (!positioned_) topUp();
 }
@@ -127,10 +123,8 @@ Task<Result<Source::Some>> LocalSource::next() {
     topUp();
     if (slots_.empty()) co_return some;
     Slot& slot = *slots_.front();
-    if (!slot.done) {
-        auto ready = slot.ready.wait();
-        (void)co_await ready;
-    }
+    auto ready = slot.ready.wait();
+    (void)co_await ready;
     if (!slot.result) co_return slot.result.error();
     current_ = std::move(slots_.front());
     slots_.pop_front();

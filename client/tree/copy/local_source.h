@@ -35,7 +35,6 @@ private:
         u64 at = 0, hole = 0;
         std::size_t want = 0, got = 0;
         Buffer buffer;
-        bool done = false;
         Result<> result = Ok{};
         Event ready;
     };
@@ -49,7 +48,7 @@ private:
     BufferPool& buffers_;
     const int fd_;
     const bool with_sum_;
-    bool positioned_ = false, sparse_ = false, ended_ = false, reading_ = false;
+    bool positioned_ = false, sparse_ = false, ended_ = false;
     u64 size_ = 0, next_ = 0;
     std::deque<std::unique_ptr<Slot>> slots_;
     std::unique_ptr<Slot> current_; // whose bytes the caller has
