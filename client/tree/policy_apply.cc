@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 #include "client/tree/policy.h"
+#include "client/tree/replace_content.h"
 #include "core/data/disk_class.h"
 #include "core/data/etag.h"
 #include "core/data/generation.h"
@@ -24,8 +25,7 @@ public:
         const u64 worked = clock_.now().value - since_.value;
         if (!pauses_ || worked < kWorkNs) co_return;
         const u64 pause = std::min(3 * worked, kLongestPauseNs);
-        Sleep nap(clock_, pause);
-        co_await nap;
+        co_await sleepFor(clock_, pause);
         pausedNs_ += pause;
         since_ = clock_.now();
     }
@@ -103,28 +103,6 @@ Task<> renewEtag(Client& client, Attributes old, ContentId anew) {
     (void)co_await client.metadata.inodes.setXattr(old.inode, name, *value, shard::XattrMode::kReplace);
 }
 
-Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, Pace& pace, InodeId dir) {
-    PacedSource source(reader, pace);
-    CO_TRY_OK(co_await appendAll(writer, source));
-    shard::SetContent set;
-    set.inode = reader.attributes().inode;
-    set.base = reader.content();
-    set.base_generation = reader.generation();
-    set.mtime = reader.attributes().mtime;
-    for (;;) {
-        CO_TRY(set.content, co_await writer.finish());
-        set.reservation = writer.reservation();
-        const auto done = co_await client.metadata.contents.setContent(set, dir);
-        if (done) break;
-        if (done.code() != Code::Expired) co_return done.error();
-        CO_TRY(const bool again, co_await writer.renew());
-        if (!again) co_return done.error();
-    }
-    client.committed(writer.id());
-    co_await renewEtag(client, reader.attributes(), writer.content());
-    co_return Ok{};
-}
-
 struct Applying {
     FileSystem& fs;
     const ApplyOptions& options;
@@ -139,7 +117,7 @@ struct Applying {
 // True: it was written anew. Conflict, Stale: somebody has changed it meanwhile.
 Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     Client& client = all.fs.client();
-    // Not policyOf(): its limit for small files is lower while a metadata disk is filling up.
+    // Not Policies::of(): its limit for small files is lower while a metadata disk is filling up.
     CO_TRY(const auto set, co_await client.metadata.policies.stored(dir));
     const Policy policy = geometry::inherit(set.resolved, client.cluster.defaultPolicy());
     CO_TRY(const auto reader, co_await all.fs.open(inode));
@@ -147,9 +125,12 @@ Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     if (fine) co_return false;
     if (all.options.dry) co_return true;
     FileWriter writer(client, policy, inode.shard());
-    const auto done = co_await copyAnew(client, *reader, writer, all.pace, dir);
+    PacedSource source(*reader, all.pace);
+    const shard::SetContent request{inode, {}, {}, reader->attributes().mtime, reader->content(), reader->generation()};
+    const auto done = co_await replaceContent(client, writer, source, request, dir);
     if (!done && done.code() != Code::OutcomeUnknown) co_await writer.giveUp();
     CO_TRY_OK(done);
+    co_await renewEtag(client, reader->attributes(), writer.content());
     const ContentId old = reader->content();
     if (all.options.purge) co_await forget(client, inode, old);
     co_return true;

@@ -1,6 +1,7 @@
 #include "client/tree/snapshots/file_copies.h"
 
 #include <sys/stat.h>
+#include "client/tree/replace_content.h"
 #include "core/data/geometry.h"
 
 namespace skua::client {
@@ -29,23 +30,6 @@ Task<Result<Xattrs>> storedXattrsOf(Metadata& metadata, shard::DirEntry entry) {
         all.push_back({name, std::move(value)});
     }
     co_return all;
-}
-
-Task<Result<Attributes>> setContent(Client& client, FileWriter& writer, Source& source, InodeId dir, InodeId inode,
-                                    std::optional<Wall> mtime) {
-    CO_TRY_OK(co_await appendAll(writer, source));
-    shard::SetContent set;
-    set.inode = inode;
-    set.mtime = mtime;
-    for (;;) {
-        CO_TRY(set.content, co_await writer.finish());
-        set.reservation = writer.reservation();
-        const auto done = co_await client.metadata.contents.setContent(set, dir);
-        if (done) client.committed(writer.id());
-        if (done.code() != Code::Expired) co_return done;
-        CO_TRY(const bool again, co_await writer.renew());
-        if (!again) co_return done;
-    }
 }
 
 Task<Result<std::string>> bytesAt(FileReader& reader, u64 offset, u64 length) {
@@ -138,7 +122,8 @@ Task<Result<Attributes>> FileCopies::create(InodeId dir, shard::DirEntry from) {
 Task<Result<Attributes>> FileCopies::replace(InodeId dir, InodeId to, Source& bytes, std::optional<Wall> mtime) {
     CO_TRY(const Policy policy, co_await target_.metadata().policies.of(dir));
     FileWriter writer(target_.client(), policy, to.shard());
-    const auto done = co_await setContent(target_.client(), writer, bytes, dir, to, mtime);
+    const shard::SetContent set{to, {}, {}, mtime, {}, {}};
+    const auto done = co_await replaceContent(target_.client(), writer, bytes, set, dir);
     if (!done) co_await writer.giveUp();
     co_return done;
 }
