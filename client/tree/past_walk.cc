@@ -17,7 +17,7 @@ public:
     PastWalker(Metadata& metadata, PastWalk& walk) : metadata_(metadata), walk_(walk) {}
 
     Task<Result<>> directory(Walker::Directory dir) {
-        Directory here{dir.id, dir.path, {}, {}};
+        Directory here{dir, {}, {}};
         Walker::Visitor living;
         living.page = [&here](const std::vector<shard::DirEntry>& entries) { return notePresent(here, entries); };
         CO_TRY_OK(co_await walker_.eachEntry(metadata_.inodes, dir, living));
@@ -35,8 +35,7 @@ public:
 
 private:
     struct Directory {
-        InodeId id;
-        std::string path;
+        const Walker::Directory& dir;
         std::vector<u64> present; // hashes of the names that exist, sorted
         std::vector<std::pair<std::string, InodeId>> below;
     };
@@ -51,7 +50,7 @@ private:
 
     // The versions of a name stand together, the newest first, and may go on in the next page.
     Task<Result<>> listPast(Directory& here) {
-        shard::ListPast request{here.id, "", {}, kPastPage, true};
+        shard::ListPast request{here.dir.id, "", {}, kPastPage, true};
         TaskGroup visits;
         Result<> listed = Ok{};
         std::optional<PastName> chosen;
@@ -77,7 +76,7 @@ private:
                 request.after_name = entry.name;
                 request.after_until = entry.until;
                 if (walk_.choose(entry, chosen.has_value()))
-                    chosen = PastName{here.id, joinPath(here.path, entry.name), entry, {}};
+                    chosen = PastName{here.dir.id, joinPath(here.dir.path, entry.name), entry, {}};
                 else if (chosen && chosen->previous == Wall{}) chosen->previous = entry.until;
             }
         }

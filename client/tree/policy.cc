@@ -38,10 +38,7 @@ private:
         const auto has = co_await metadata_.policies.stored(dir.id);
         if (has.code() == Code::NotFound) co_return Ok{};
         CO_TRY_OK(has);
-        shard::SetPolicy request;
-        request.dir = dir.id;
-        request.resolved = geometry::inherit(has->own, parent);
-        request.clears_commit = has->resolved.commit != 0;
+        const shard::SetPolicy request{dir.id, std::nullopt, geometry::inherit(has->own, parent), has->resolved.commit != 0};
         if (!(request.resolved == has->resolved)) {
             const auto set = co_await metadata_.leases.mutate(groupOf(dir.id.shard()), request);
             if (set.code() != Code::NotFound) CO_TRY_OK(set);
@@ -81,11 +78,7 @@ Task<Result<u64>> setPolicy(Metadata& metadata, InodeId dir, Policy own, bool wi
         CO_TRY(auto of_parent, co_await metadata.policies.stored(above));
         parent = geometry::inherit(of_parent.resolved, defaults);
     }
-    shard::SetPolicy request;
-    request.dir = dir;
-    request.own = own;
-    request.resolved = geometry::inherit(own, parent);
-    request.clears_commit = before.resolved.commit != 0;
+    const shard::SetPolicy request{dir, own, geometry::inherit(own, parent), before.resolved.commit != 0};
     CO_TRY_OK(co_await metadata.leases.mutate(groupOf(dir.shard()), request));
     metadata.policies.forgetAll();
     CO_TRY(const auto after, co_await metadata.policies.stored(dir));

@@ -115,8 +115,7 @@ Task<Result<>> copyNode(Metadata& metadata, InodeId inode, Place to) {
 Task<Result<>> restoreAndMove(Metadata& metadata, Place from, Version version, Place to) {
     const std::string between = ".undelete-" + std::to_string(version.until.value);
     CO_TRY_OK(co_await metadata.past.undelete(from.dir, from.name, version.until, version.inode, from.dir, between));
-    RenameFlags flags;
-    flags.no_replace = !to.exists();
+    const RenameFlags flags{.no_replace = !to.exists()};
     CO_TRY_OK_AT("the version is now " + joinPath(parentOf(from.path), between),
                  co_await metadata.names.rename(from.dir, between, to.dir, to.name, version.inode, flags));
     co_return Ok{};

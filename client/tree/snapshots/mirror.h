@@ -37,9 +37,8 @@ public:
     Task<Result<MirrorRound>> round(MirrorOptions options, Tally& tally);
     // When the snapshot of the last complete round was taken; 0: there is none.
     Wall copiedUpTo() const;
-    // A round is unfinished, and the next one goes on with it.
-    bool hasBegun() const { return unfinished() != SnapshotId{}; }
-    SnapshotId unfinished() const; // its snapshot in the source
+    // The source's snapshot of an unfinished round, with which the next one goes on; 0: there is none.
+    SnapshotId unfinished() const;
 
 private:
     struct State;

@@ -17,14 +17,14 @@ constexpr int kMoveAttempts = 4;
 shard::ContentVersion versionIn(const Attributes& a) { return {a.content, a.generation}; }
 shard::DirEntry entryOf(const std::string& name, const Attributes& a) { return {0, name, a.inode, a}; }
 
-Task<Result<std::optional<std::string>>> nameOfEntry(Metadata& metadata, InodeId dir, InodeId inode) {
-    std::optional<std::string> name;
-    for (DirectoryPages pages(metadata.inodes, dir, Detail::kXattrs); !pages.ended() && !name;) {
+// If the directory has no such entry, it gives the name that the inode has in a staging directory.
+Task<Result<std::string>> nameOfEntry(Metadata& metadata, InodeId dir, InodeId inode) {
+    for (DirectoryPages pages(metadata.inodes, dir, Detail::kXattrs); !pages.ended();) {
         CO_TRY(const auto entries, co_await pages.next());
         if (const auto found = std::ranges::find(entries, inode, &shard::DirEntry::inode); found != entries.end())
-            name = found->name;
+            co_return found->name;
     }
-    co_return name;
+    co_return toHex(inode.value);
 }
 
 } // namespace
@@ -136,8 +136,7 @@ Task<Result<>> TreeSync::moveDirectory(InodeId moved, InodeId dir, std::string n
         CO_TRY(const InodeId parent, co_await metadata.inodes.getParent(moved));
         std::string old = toHex(moved.value);
         if (std::ranges::count(staging_ | std::views::values, parent) == 0) {
-            CO_TRY(const auto found, co_await nameOfEntry(metadata, parent, moved));
-            old = found.value_or(old);
+            CO_TRY(old, co_await nameOfEntry(metadata, parent, moved));
         }
         const auto done = co_await metadata.names.rename(parent, old, dir, name, moved, flags);
         if (done.code() == Code::NotFound && attempt < kMoveAttempts) continue;

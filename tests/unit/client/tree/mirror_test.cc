@@ -179,7 +179,7 @@ TEST_F(Mirrors, AChangeBySomebodyElseDuringARoundNeverEntersACompleteCopy) {
     const auto interrupt = [&] {
         expectEqualAfterARound({.overwrite = true, .verify = true});
         overwrite("/v/edited", 0, std::to_string(processes));
-        for (u64 requests = 1; !client::Mirror(w.client, w.volume, w.client, copy, state).hasBegun(); requests++)
+        for (u64 requests = 1; client::Mirror(w.client, w.volume, w.client, copy, state).unfinished() == SnapshotId{}; requests++)
             ASSERT_FALSE(round({}, requests));
     };
     for (const auto& change : changes) {
@@ -265,7 +265,7 @@ TEST_F(Mirrors, APromotionDuringAnOverwriteChoosesTheLastCompleteCopy) {
     ASSERT_TRUE(w.put("/v/f", "good"));
     expectEqualAfterARound();
     ASSERT_TRUE(w.put("/copy/f", "damaged"));
-    for (u64 requests = 1; !client::Mirror(w.client, w.volume, w.client, copy, state).hasBegun(); requests++)
+    for (u64 requests = 1; client::Mirror(w.client, w.volume, w.client, copy, state).unfinished() == SnapshotId{}; requests++)
         ASSERT_FALSE(round({.overwrite = true}, requests));
     ASSERT_TRUE(w.run(client::promoteMirror(w.client, copy, tally)));
     EXPECT_EQ(w.get("/copy/f").value(), "good");
