@@ -274,7 +274,8 @@ TEST_F(Mirrors, APromotionDuringAnOverwriteChoosesTheLastCompleteCopy) {
 TEST_F(Mirrors, ALargeDirectoryIsCopiedAndComparedPageByPage) {
     sizes.names = 8;
     for (int n = 0; n < 100; n++) ASSERT_TRUE(w.put("/v/" + std::to_string(n), "x"));
-    const client::DirectoryPages source(w.client.metadata, w.volume.id, sizes.names), nothing(w.client.metadata, {});
+    const client::DirectoryPages source(w.client.metadata.inodes, w.volume.id, client::Detail::kXattrs, sizes.names);
+    const client::DirectoryPages nothing(w.client.metadata.inodes, {});
     for (client::PairedPages pages(source, nothing); !pages.ended();) EXPECT_LE(w.run(pages.next()).value().left.size(), 8u);
     expectEqualAfterARound();
     for (int n = 0; n < 100; n += 2) ASSERT_TRUE(w.run(w.fs.unlink("/v/" + std::to_string(n))));
