@@ -51,10 +51,9 @@ public:
     // This client grants the file's fcntl() locks by itself now.
     bool leased(InodeId inode) const { return leaseOn(inode) == File::Lease::kGranting; }
 
-    const std::vector<FileLock>& of(InodeId inode) const { return fileOf(inode).locks; } // that programs here have
-    const std::vector<FileLock>& lost(InodeId inode) const {
-        return fileOf(inode).lost;
-    }                               // that programs here may believe to have
+    // The locks that programs here have, and those that they may only believe to have.
+    const std::vector<FileLock>& of(InodeId inode) const { return fileOf(inode).locks; }
+    const std::vector<FileLock>& lost(InodeId inode) const { return fileOf(inode).lost; }
     bool hold(InodeId inode) const; // nobody else can have got them
     // Renews if need be; afterwards lost() is right. An error: the shard does not answer.
     Task<Result<>> sure(InodeId inode);
