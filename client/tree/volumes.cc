@@ -94,8 +94,10 @@ Task<Result<std::map<InodeId, shard::TotalsRow>>> volumeTotals(Client& client) {
     std::map<InodeId, shard::TotalsRow> sums;
     Walker walker;
     TaskGroup shards;
-    for (ShardId s{0}; s.value < client.cluster.shards(); s.value++)
-        co_await walker.visit(shards, addTotalsOf(client.metadata, s, sums));
+    for (u16 n = 0; n < client.cluster.shards(); n++) {
+        const ShardId shard{n};
+        co_await walker.visit(shards, addTotalsOf(client.metadata, shard, sums));
+    }
     CO_TRY_OK(co_await walker.join(shards));
     co_return sums;
 }
