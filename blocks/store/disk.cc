@@ -73,13 +73,11 @@ Result<DiskFormat> parse(const std::string& dir, const std::string& text) {
 }
 
 Result<std::string> readFile(const std::string& path) {
-    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return failed(path, errno);
+    const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!file.isOpen()) return failed(path, errno);
     std::string text(4096, '\0');
-    const ssize_t n = ::pread(fd, text.data(), text.size(), 0);
-    const int error = errno;
-    ::close(fd);
-    if (n < 0) return failed(path, error);
+    const ssize_t n = ::pread(file.get(), text.data(), text.size(), 0);
+    if (n < 0) return failed(path, errno);
     return text.substr(0, static_cast<std::size_t>(n));
 }
 
@@ -102,22 +100,15 @@ std::string holderOf(int fd) {
 }
 
 // DIR/LOCK: FORMAT itself is replaced when it changes, so it cannot be what is locked.
-Result<int> lockFolder(const std::string& dir) {
+Result<OwnedFd> lockFolder(const std::string& dir) {
     const std::string path = dir + "/LOCK";
-    const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0) return failed(path, errno);
-    if (::flock(fd, LOCK_EX | LOCK_NB) < 0) {
-        const Error e(Code::Busy, dir + " is in use by another process" + holderOf(fd));
-        ::close(fd);
-        return e;
-    }
+    OwnedFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    if (!lock.isOpen()) return failed(path, errno);
+    if (::flock(lock.get(), LOCK_EX | LOCK_NB) < 0)
+        return Error(Code::Busy, dir + " is in use by another process" + holderOf(lock.get()));
     const std::string pid = std::to_string(::getpid());
-    if (::ftruncate(fd, 0) < 0 || ::pwrite(fd, pid.data(), pid.size(), 0) < 0) {
-        const Error e = failed(path, errno);
-        ::close(fd);
-        return e;
-    }
-    return fd;
+    if (::ftruncate(lock.get(), 0) < 0 || ::pwrite(lock.get(), pid.data(), pid.size(), 0) < 0) return failed(path, errno);
+    return lock;
 }
 
 } // namespace
@@ -159,18 +150,15 @@ Result<> Disk::format(const std::string& dir, ClusterId cluster, u64 capacity) {
     do { f.uuid = randomFromKernel(); } while (f.uuid == 0);
     f.capacity = capacity;
     f.segment = segmentBytesFor(capacity);
-    TRY(const int lock, lockFolder(dir));
-    const auto written = durable::writeFile(dir + "/FORMAT", textOf(f));
-    ::close(lock);
-    return written;
+    TRY(const OwnedFd lock, lockFolder(dir));
+    return durable::writeFile(path, textOf(f));
 }
 
 Result<Disk> Disk::openAny(const std::string& dir) {
     TRY_OK(formatOf(dir)); // before the lock's file is made: what is not ours stays as it is
-    TRY(const int lock, lockFolder(dir));
-    Disk disk(dir, {}, lock);
-    TRY(disk.format_, formatOf(dir)); // who held the lock just now may have changed it
-    return disk;
+    TRY(OwnedFd lock, lockFolder(dir));
+    TRY(const DiskFormat format, formatOf(dir)); // who held the lock just now may have changed it
+    return Disk(dir, format, std::move(lock));
 }
 
 Result<Disk> Disk::open(const std::string& dir, ClusterId cluster) {
@@ -184,12 +172,6 @@ Result<Disk> Disk::open(const std::string& dir, ClusterId cluster) {
     TRY(Disk disk, openAny(dir));
     TRY_OK(ours(disk.info()));
     return disk;
-}
-
-Disk::~Disk() { unlock(); }
-
-void Disk::unlock() {
-    if (lock_ >= 0) ::close(std::exchange(lock_, -1));
 }
 
 Result<> Disk::write(const DiskFormat& f) const {

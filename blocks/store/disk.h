@@ -15,6 +15,7 @@
 #pragma once
 
 #include <string>
+#include "blocks/store/owned_fd.h"
 #include "core/base/result.h"
 #include "core/base/version.h"
 
@@ -44,22 +45,19 @@ public:
     // The same of any cluster, for `inspect`.
     static Result<Disk> openAny(const std::string& dir);
 
-    Disk(Disk&& o) noexcept : dir_(std::move(o.dir_)), format_(o.format_), lock_(std::exchange(o.lock_, -1)) {}
-    ~Disk();
-
     const std::string& dir() const { return dir_; }
     const DiskFormat& info() const { return format_; }
     // A change in two steps. write() makes it durable; it may run on another thread while info() is used. adopt() does not block.
     Result<> write(const DiskFormat& format) const;
     void adopt(const DiskFormat& format) { format_ = format; }
     // Lets another process open the disk.
-    void unlock();
+    void unlock() { lock_ = OwnedFd(); }
 
 private:
-    Disk(std::string dir, DiskFormat format, int lock) : dir_(std::move(dir)), format_(format), lock_(lock) {}
+    Disk(std::string dir, DiskFormat format, OwnedFd lock) : dir_(std::move(dir)), format_(format), lock_(std::move(lock)) {}
     std::string dir_;
     DiskFormat format_;
-    int lock_;
+    OwnedFd lock_;
 };
 
 } // namespace skua::blocks

@@ -11,22 +11,6 @@ constexpr unsigned kOwnRingEntries = 256;
 constexpr u64 kSeeksOfASync = 4; // if the file system commits its journal
 } // namespace
 
-class DiskIo::UnderWay {
-public:
-    UnderWay(DiskIo& io, Access access)
-        : io_(io), list_(io.began_[static_cast<std::size_t>(access)]), place_(list_.insert(list_.end(), io.ticks_)) {}
-    ~UnderWay() {
-        list_.erase(place_);
-        if (io_.closed_) io_.ended_.pulse();
-    }
-    UnderWay(const UnderWay&) = delete;
-
-private:
-    DiskIo& io_;
-    std::list<u64>& list_;
-    const std::list<u64>::iterator place_;
-};
-
 DiskIo::DiskIo(Ring& ring) : ring_(ring), offload_(ring, kBlockingThreads, "disk") {}
 
 Result<> DiskIo::start() { return own_.emplace(ring_, 1, "disk ring", RingOptions{.entries = kOwnRingEntries}).start(); }
@@ -48,25 +32,26 @@ Task<Result<int>> DiskIo::submit(Access access, u64 reference_ns, Begin begin) {
     co_return result;
 }
 
-Task<Result<int>> DiskIo::readv(int fd, std::span<const iovec> into, u64 at) {
-    std::size_t size = 0;
-    for (const iovec& part : into) size += part.iov_len;
-    return submit(Access::kRead, hardDiskNs(1, size), [=](Ring& ring) { return ring.readv(fd, into, at); });
-}
-
-Task<Result<>> DiskIo::writeAll(int fd, std::vector<Buffer> parts, u64 at) {
+Task<Result<>> DiskIo::writeAll(int fd, const std::vector<Buffer>& parts, u64 at) {
     std::vector<iovec> all;
     all.reserve(parts.size());
+    for (const Buffer& part : parts) all.push_back({part.data(), part.size()});
+    return transfer(Access::kWrite, fd, std::move(all), at);
+}
+
+Task<Result<>> DiskIo::transfer(Access access, int fd, std::vector<iovec> parts, u64 at) {
+    const bool reads = access == Access::kRead;
     u64 end = at;
-    for (const Buffer& part : parts) {
-        all.push_back({part.data(), part.size()});
-        end += part.size();
-    }
-    for (std::span<iovec> left(all); !left.empty();) {
-        auto write = submit(Access::kWrite, hardDiskNs(1, end - at), [=](Ring& ring) { return ring.writev(fd, left, at); });
-        CO_TRY(const int n, co_await std::move(write));
-        if (n <= 0) co_return Error(Code::NoSpace, "a short write");
-        std::size_t done = static_cast<std::size_t>(n);
+    for (const iovec& part : parts) end += part.iov_len;
+    for (std::span<iovec> left(parts); !left.empty();) {
+        const auto begin = [=](Ring& ring) { return reads ? ring.readv(fd, left, at) : ring.writev(fd, left, at); };
+        auto some = submit(access, hardDiskNs(1, end - at), begin);
+        const Result<int> n = co_await std::move(some);
+        if (!n && reads) co_return Error(Code::Io, n.error().detail);
+        if (!n) co_return n.error();
+        if (*n <= 0 && reads) co_return Error(Code::Io, "a segment ended early");
+        if (*n <= 0) co_return Error(Code::NoSpace, "a short write");
+        std::size_t done = static_cast<std::size_t>(*n);
         at += done;
         for (; !left.empty() && done >= left[0].iov_len; left = left.subspan(1)) done -= left[0].iov_len;
         if (done > 0) left[0] = {static_cast<u8*>(left[0].iov_base) + done, left[0].iov_len - done};
@@ -76,15 +61,6 @@ Task<Result<>> DiskIo::writeAll(int fd, std::vector<Buffer> parts, u64 at) {
 
 Task<Result<int>> DiskIo::sync(int fd) {
     return submit(Access::kWrite, hardDiskNs(kSeeksOfASync, 0), [=](Ring& ring) { return ring.sync(fd); });
-}
-
-Task<Result<>> DiskIo::run(Access access, std::function<Result<>()> call) {
-    if (closed_) co_return Error(Code::Unavailable, "stopping");
-    const UnderWay counted(*this, access);
-    Result<> result = Ok{};
-    auto job = offload_.run([&] { result = call(); });
-    co_await job;
-    co_return result;
 }
 
 Task<> DiskIo::close(std::function<void()> last) {

@@ -25,20 +25,27 @@ enum class Access : u8 { kRead, kWrite, kLong };
 
 class DiskIo {
 public:
-    explicit DiskIo(Ring& ring);
-    ~DiskIo() = default; // nothing may be under way
+    explicit DiskIo(Ring& ring); // Nothing may be under way at its end.
     DiskIo(const DiskIo&) = delete;
 
     // Starts the disk's own ring. Without this call, the process's ring is used.
     Result<> start();
 
-    // As the calls of Ring.
-    Task<Result<int>> readv(int fd, std::span<const iovec> into, u64 at);
-    Task<Result<int>> sync(int fd);
-    // Writes all parts, one behind the other, or fails. There are at most 1,024.
-    Task<Result<>> writeAll(int fd, std::vector<Buffer> parts, u64 at);
+    // Fills all parts, or fails with Io.
+    Task<Result<>> readAll(int fd, std::vector<iovec> into, u64 at) { return transfer(Access::kRead, fd, std::move(into), at); }
+    // Writes all parts, one behind the other, or fails. There are at most 1,024, and they outlive the task.
+    Task<Result<>> writeAll(int fd, const std::vector<Buffer>& parts, u64 at);
+    Task<Result<int>> sync(int fd); // as Ring::sync()
     // Runs a call that blocks, and returns its result. Unavailable: the disk is closed, and the call was not made.
-    Task<Result<>> run(Access access, std::function<Result<>()> call);
+    template <class T = Ok>
+    Task<Result<T>> run(Access access, std::type_identity_t<std::function<Result<T>()>> call) {
+        if (closed_) co_return Error(Code::Unavailable, "stopping");
+        const UnderWay counted(*this, access);
+        std::optional<Result<T>> result;
+        auto job = offload_.run([&] { result.emplace(call()); });
+        co_await job;
+        co_return std::move(*result);
+    }
     // Refuses further calls of run(), waits for all that is under way, and then runs `last`.
     Task<> close(std::function<void()> last);
     bool closed() const { return closed_; }
@@ -48,11 +55,26 @@ public:
     void tick() { ticks_++; }
     // Of the oldest access of this kind that is under way.
     u64 waitedNs(Access access) const;
-    // Of readv(), write() and sync(), compared with a hard disk.
+    // Of readAll(), writeAll() and sync(), compared with a hard disk.
     const PaceMeter& meter() const { return meter_; }
 
 private:
-    class UnderWay;
+    class UnderWay {
+    public:
+        UnderWay(DiskIo& io, Access access)
+            : io_(io), list_(io.began_[static_cast<std::size_t>(access)]), place_(list_.insert(list_.end(), io.ticks_)) {}
+        ~UnderWay() {
+            list_.erase(place_);
+            if (io_.closed_) io_.ended_.pulse();
+        }
+        UnderWay(const UnderWay&) = delete;
+
+    private:
+        DiskIo& io_;
+        std::list<u64>& list_;
+        const std::list<u64>::iterator place_;
+    };
+    Task<Result<>> transfer(Access access, int fd, std::vector<iovec> parts, u64 at);
     // `begin` starts the Operation on the ring that it is given.
     template <class Begin>
     Task<Result<int>> submit(Access access, u64 reference_ns, Begin begin);

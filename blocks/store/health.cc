@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
+#include "blocks/store/owned_fd.h"
 #include "core/base/log.h"
 
 namespace skua::blocks {
@@ -14,13 +15,9 @@ constexpr u64 kSlept = 30 * kSecond; // between two ticks: the machine slept, an
 
 // From the disk itself: the file system may only remember what was there.
 bool canRead(const std::string& path) {
-    int fd = ::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
-    if (fd < 0 && errno == EINVAL) fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC); // a file system in memory
-    if (fd < 0) return false;
+    const OwnedFd file = openDirect(path, O_RDONLY);
     alignas(kPage) char page[kPage];
-    const bool read = ::pread(fd, page, sizeof page, 0) >= 0;
-    ::close(fd);
-    return read;
+    return file.isOpen() && ::pread(file.get(), page, sizeof page, 0) >= 0;
 }
 
 } // namespace

@@ -52,41 +52,31 @@ Error fileError(const std::string& path, int error) {
     return {fromErrno(error), fmt::format("{}: {}", path, std::strerror(error))};
 }
 
-SegmentFile::~SegmentFile() {
-    if (fd >= 0) ::close(fd);
-}
-
-SegmentFiles::~SegmentFiles() {
-    if (folder_ >= 0) ::close(folder_);
-}
-
 // --- at the start ------------------------------------------------------------------------------------------
 
 Result<> SegmentFiles::prepare() {
     const std::string folder = dir_ + "/segments";
     TRY_OK(durable::makeFolders(folder));
-    folder_ = ::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC);
-    if (folder_ < 0) return cannotOpen(folder, errno);
+    folder_ = OwnedFd(::open(folder.c_str(), O_PATH | O_DIRECTORY | O_CLOEXEC));
+    if (!folder_.isOpen()) return cannotOpen(folder, errno);
     // Where O_DIRECT is refused (some file systems in containers) everything works, a little slower.
-    const int probe = ::open((dir_ + "/FORMAT").c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC);
-    if (probe < 0 && errno == EINVAL) {
+    const OwnedFd probe(::open((dir_ + "/FORMAT").c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
+    if (!probe.isOpen() && errno == EINVAL) {
         direct_ = false;
         log::warn("no O_DIRECT dir={}: buffered writes with fdatasync", dir_);
     }
-    if (probe >= 0) ::close(probe);
     return Ok{};
 }
 
 Result<> SegmentFiles::restore(u32 segment, const std::map<u64, Buffer>& by_offset) {
-    TRY(const int fd, openBlocking(segment));
+    TRY(const OwnedFd fd, openBlocking(segment));
     int error = 0;
     for (const auto& [offset, bytes] : by_offset) {
         const Buffer aligned = Buffer::copyOf(bytes.view());
-        const ssize_t n = ::pwrite(fd, aligned.data(), aligned.size(), static_cast<off_t>(offset));
+        const ssize_t n = ::pwrite(fd.get(), aligned.data(), aligned.size(), static_cast<off_t>(offset));
         if (n != static_cast<ssize_t>(aligned.size())) error = n < 0 ? errno : ENOSPC;
     }
-    if (::fdatasync(fd) < 0) error = errno;
-    ::close(fd);
+    if (::fdatasync(fd.get()) < 0) error = errno;
     if (error != 0) return fileError(path(segment), error);
     return Ok{};
 }
@@ -96,10 +86,9 @@ Result<std::optional<u64>> SegmentFiles::load(u32 segment) {
     lastSegment_ = std::max(lastSegment_, segment);
     auto fd = openBlocking(segment);
     struct stat file{};
-    if (fd) {
-        const int error = ::fstat(*fd, &file) == 0 ? 0 : errno;
-        ::close(*fd);
-        if (error != 0) fd = cannotOpen(path(segment), error);
+    if (fd && ::fstat(fd->get(), &file) < 0) {
+        const int error = errno;
+        fd = cannotOpen(path(segment), error);
     }
     if (!fd) {
         if (fd.code() != Code::NotFound && fd.code() != Code::Io) return fd.error();
@@ -142,26 +131,26 @@ Result<> SegmentFiles::removeUnused(const std::map<u32, bool>& known) {
 // --- descriptors ---------------------------------------------------------------------------------------------
 
 // Not by its path: another disk may have been mounted there since.
-Result<int> SegmentFiles::openBlocking(u32 segment) const {
+Result<OwnedFd> SegmentFiles::openBlocking(u32 segment) const {
     const std::string name = fmt::format("{:06}", segment);
     const int flags = O_CLOEXEC | (direct_ ? O_DIRECT : 0);
-    int fd = ::openat(folder_, name.c_str(), O_RDWR | flags);
+    int fd = ::openat(folder_.get(), name.c_str(), O_RDWR | flags);
     // The kernel remounts a file system read-only after errors. Its blocks must stay readable, and writes fail by themselves.
-    if (fd < 0 && errno == EROFS) fd = ::openat(folder_, name.c_str(), O_RDONLY | flags);
+    if (fd < 0 && errno == EROFS) fd = ::openat(folder_.get(), name.c_str(), O_RDONLY | flags);
     const int error = errno;
     if (fd < 0) return cannotOpen(path(segment), error);
     // A new access time would cost a read a write to the journal. Only the file's owner may turn it off.
     (void)::fcntl(fd, F_SETFL, flags | O_NOATIME);
-    return fd;
+    return OwnedFd(fd);
 }
 
 // Forgets the unused files beyond the limit, the least recently used first, and returns their descriptors.
-std::vector<int> SegmentFiles::takeSurplusFiles() {
+std::vector<OwnedFd> SegmentFiles::takeSurplusFiles() {
     std::vector<std::pair<u64, u32>> unused;
     for (const auto& [segment, file] : files_)
         if (file.use_count() == 1) unused.emplace_back(file->used, segment);
     std::ranges::sort(unused);
-    std::vector<int> surplus;
+    std::vector<OwnedFd> surplus;
     for (const auto& [_, segment] : unused) {
         if (files_.size() <= options_.open_segments) break;
         surplus.push_back(takeDescriptor(segment));
@@ -169,9 +158,9 @@ std::vector<int> SegmentFiles::takeSurplusFiles() {
     return surplus;
 }
 
-int SegmentFiles::takeDescriptor(u32 segment) {
+OwnedFd SegmentFiles::takeDescriptor(u32 segment) {
     const auto file = files_.extract(segment);
-    return file ? std::exchange(file.mapped()->fd, -1) : -1;
+    return file ? std::move(file.mapped()->fd) : OwnedFd();
 }
 
 Task<Result<SegmentFilePtr>> SegmentFiles::open(u32 segment) {
@@ -180,16 +169,15 @@ Task<Result<SegmentFilePtr>> SegmentFiles::open(u32 segment) {
     const SegmentFilePtr file = at->second;
     file->used = ++fileUses_;
     if (missing) {
-        const std::vector<int> surplus = takeSurplusFiles();
-        int fd = -1;
-        auto job = io_.run(Access::kRead, [&]() -> Result<> {
-            for (const int other : surplus) ::close(other);
-            TRY(fd, openBlocking(segment));
-            return Ok{};
+        std::vector<OwnedFd> surplus = takeSurplusFiles();
+        auto job = io_.run<OwnedFd>(Access::kRead, [&] {
+            surplus.clear();
+            return openBlocking(segment);
         });
-        const auto opened = co_await std::move(job);
-        file->fd = fd;
-        if (!opened) {
+        auto opened = co_await std::move(job);
+        if (opened) {
+            file->fd = std::move(*opened);
+        } else {
             file->trouble = opened.error();
             files_.erase(segment);
         }
@@ -197,7 +185,7 @@ Task<Result<SegmentFilePtr>> SegmentFiles::open(u32 segment) {
     }
     auto opened = file->opened.wait();
     (void)co_await opened;
-    if (file->fd < 0) co_return file->trouble;
+    if (!file->fd.isOpen()) co_return file->trouble;
     co_return file;
 }
 
@@ -209,21 +197,8 @@ Task<Result<SegmentFilePtr>> SegmentFiles::openToChange(u32 segment) {
 
 // --- bytes ---------------------------------------------------------------------------------------------------
 
-Task<Result<>> SegmentFiles::read(const SegmentFile& file, std::vector<iovec> into, u64 at) {
-    for (std::span<iovec> left = into; !left.empty();) {
-        const auto n = co_await io_.readv(file.fd, left, at);
-        if (!n) co_return Error(Code::Io, n.error().detail);
-        if (*n <= 0) co_return Error(Code::Io, "a segment ended early");
-        auto done = static_cast<std::size_t>(*n);
-        at += done;
-        for (; !left.empty() && done >= left[0].iov_len; left = left.subspan(1)) done -= left[0].iov_len;
-        if (done > 0) left[0] = {static_cast<u8*>(left[0].iov_base) + done, left[0].iov_len - done};
-    }
-    co_return Ok{};
-}
-
 Task<Result<>> SegmentFiles::write(SegmentFile& file, std::vector<Buffer> parts, u64 at) {
-    const auto done = co_await io_.writeAll(file.fd, std::move(parts), at);
+    const auto done = co_await io_.writeAll(file.fd.get(), parts, at);
     file.written = true;
     co_return done;
 }
@@ -242,7 +217,7 @@ Task<Result<>> SegmentFiles::sync(SegmentFilePtr file) {
         f.syncing = true;
         f.written = false;
         const u64 number = ++f.begun;
-        const auto done = co_await io_.sync(f.fd);
+        const auto done = co_await io_.sync(f.fd.get());
         f.syncing = false;
         if (done) {
             f.ended = number;
@@ -263,12 +238,8 @@ Task<Result<>> SegmentFiles::sync(SegmentFilePtr file) {
 
 Task<Result<std::pair<u32, u64>>> SegmentFiles::make() {
     const u32 segment = ++lastSegment_;
-    u64 occupied = 0;
-    auto job = io_.run(Access::kWrite, [&]() -> Result<> {
-        TRY(occupied, makeSparseFile(dir_ + "/segments", path(segment), options_.segment));
-        return Ok{};
-    });
-    CO_TRY_OK(co_await std::move(job));
+    auto job = io_.run<u64>(Access::kWrite, [&] { return makeSparseFile(dir_ + "/segments", path(segment), options_.segment); });
+    CO_TRY(const u64 occupied, co_await std::move(job));
     co_return std::pair(segment, occupied);
 }
 
@@ -279,8 +250,8 @@ Task<std::pair<int, u64>> SegmentFiles::changeAllocation(const SegmentFile& file
     auto job = io_.run(Access::kWrite, [&] {
         error = needed > 0 && availableIn(dir_) < needed ? ENOSPC : 0;
         for (const Slots::Range& range : ranges)
-            if (error == 0) error = changeRange(file.fd, mode, range);
-        occupied = occupiedBy(file.fd);
+            if (error == 0) error = changeRange(file.fd.get(), mode, range);
+        occupied = occupiedBy(file.fd.get());
         available = availableIn(dir_);
         return Ok{};
     });
@@ -290,10 +261,10 @@ Task<std::pair<int, u64>> SegmentFiles::changeAllocation(const SegmentFile& file
 }
 
 Task<> SegmentFiles::remove(u32 segment) {
-    const int fd = takeDescriptor(segment);
+    OwnedFd fd = takeDescriptor(segment);
     u64 available = 0;
     auto job = io_.run(Access::kWrite, [&] {
-        if (fd >= 0) ::close(fd);
+        fd = OwnedFd();
         Result<> removed = durable::remove(path(segment)); // so a crash leaves at most one file without a row
         available = availableIn(dir_);
         return removed;

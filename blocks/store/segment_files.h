@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 #include "blocks/store/health.h"
+#include "blocks/store/owned_fd.h"
 #include "blocks/store/slots.h"
 
 namespace skua::blocks {
@@ -16,7 +17,7 @@ Error fileError(const std::string& path, int error);
 
 // An open file. Only SegmentFiles looks inside.
 struct SegmentFile {
-    int fd = -1;
+    OwnedFd fd;
     Event opened; // fd or trouble is set
     Error trouble;
     u64 used = 0; // fileUses_ at its last use
@@ -24,14 +25,12 @@ struct SegmentFile {
     bool written = false;     // since the last sync began
     u64 begun = 0, ended = 0; // syncs
     Event synced;
-    ~SegmentFile();
 };
 using SegmentFilePtr = std::shared_ptr<SegmentFile>;
 
 class SegmentFiles : StorePart {
 public:
     SegmentFiles(Context& context, Health& health) : StorePart(context), health_(health) {}
-    ~SegmentFiles();
 
     // These four block, and are called in this order before all others.
     Result<> prepare();
@@ -44,7 +43,9 @@ public:
     Task<Result<SegmentFilePtr>> open(u32 segment);
     Task<Result<SegmentFilePtr>> openToChange(u32 segment); // a failure counts against the disk
     // These two transfer all bytes, or fail. The bytes and `at` are aligned to pages.
-    Task<Result<>> read(const SegmentFile& file, std::vector<iovec> into, u64 at);
+    Task<Result<>> read(const SegmentFile& file, std::vector<iovec> into, u64 at) {
+        return io_.readAll(file.fd.get(), std::move(into), at);
+    }
     Task<Result<>> write(SegmentFile& file, std::vector<Buffer> parts, u64 at);
     Task<Result<>> sync(SegmentFilePtr file);
 
@@ -57,12 +58,12 @@ public:
     Task<> remove(u32 segment); // nothing may be under way on it
 
 private:
-    Result<int> openBlocking(u32 segment) const;
-    std::vector<int> takeSurplusFiles();
-    int takeDescriptor(u32 segment); // the caller closes it; -1: the file is not open
+    Result<OwnedFd> openBlocking(u32 segment) const;
+    std::vector<OwnedFd> takeSurplusFiles();
+    OwnedFd takeDescriptor(u32 segment); // if the file is open; the caller closes it on a thread of the disk
 
     Health& health_;
-    int folder_ = -1;
+    OwnedFd folder_;
     bool direct_ = true;
     std::map<u32, SegmentFilePtr> files_; // open, or being opened
     u64 fileUses_ = 0;

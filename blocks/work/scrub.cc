@@ -5,13 +5,9 @@
 namespace skua::blocks {
 
 Task<> ScrubWorker::beginScrub() {
-    ScrubState state;
-    auto job = disk_.store->io().run(Access::kRead, [&] {
-        state = loadScrubState(disk_.disk.dir());
-        return Ok{};
-    });
-    (void)co_await std::move(job);
-    state_ = state;
+    auto job = disk_.store->io().run<ScrubState>(Access::kRead, [&] { return loadScrubState(disk_.disk.dir()); });
+    const auto loaded = co_await std::move(job);
+    if (loaded) state_ = *loaded;
     ring_.spawn(lookForMissing());
     co_await scrub();
 }

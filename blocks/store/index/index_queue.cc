@@ -174,13 +174,7 @@ Result<> IndexQueue::writeCheckpoint(std::vector<IndexChange> changes, u64 first
 }
 
 Task<Result<std::vector<BlockInfo>>> IndexQueue::list(BlockId after, u32 limit) {
-    std::vector<BlockInfo> out;
-    auto job = io_.run(Access::kRead, [&]() -> Result<> {
-        TRY(out, index_->list(after, limit));
-        return Ok{};
-    });
-    CO_TRY_OK(co_await std::move(job));
-    co_return out;
+    return io_.run<std::vector<BlockInfo>>(Access::kRead, [this, after, limit] { return index_->list(after, limit); });
 }
 
 } // namespace skua::blocks

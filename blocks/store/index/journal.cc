@@ -15,19 +15,15 @@ constexpr u64 kFirstJournalBytes = 256u << 10, kMostJournalBytes = 32u << 20;
 std::string journalPath(const std::string& dir) { return dir + "/journal"; }
 
 struct OpenFile {
-    int fd = -1;
+    OwnedFd fd;
     u64 bytes = 0; // whole pages
 };
 
 Result<OpenFile> openJournal(const std::string& path, int flags) {
-    int fd = ::open(path.c_str(), flags | O_DIRECT | O_CLOEXEC);
-    if (fd < 0 && errno == EINVAL) fd = ::open(path.c_str(), flags | O_CLOEXEC);
-    if (fd < 0) return fileError(path, errno);
-    if (struct stat file{}; ::fstat(fd, &file) == 0)
-        return OpenFile{fd, std::min(static_cast<u64>(file.st_size), kMostJournalBytes) / kPage * kPage};
-    const int error = errno;
-    ::close(fd);
-    return fileError(path, error);
+    OwnedFd fd = openDirect(path, flags);
+    struct stat file{};
+    if (!fd.isOpen() || ::fstat(fd.get(), &file) < 0) return fileError(path, errno);
+    return OpenFile{std::move(fd), std::min(static_cast<u64>(file.st_size), kMostJournalBytes) / kPage * kPage};
 }
 
 // A page that cannot be read looks like a damaged one, so it matters only if a record that is needed lies there.
@@ -35,7 +31,7 @@ Result<Buffer> readJournal(const std::string& path) {
     TRY(const OpenFile file, openJournal(path, O_RDONLY));
     Buffer bytes = Buffer::allocate(file.bytes);
     const auto reads = [&](u64 at, u64 size) {
-        return ::pread(file.fd, bytes.data() + at, size, static_cast<off_t>(at)) == static_cast<ssize_t>(size);
+        return ::pread(file.fd.get(), bytes.data() + at, size, static_cast<off_t>(at)) == static_cast<ssize_t>(size);
     };
     for (u64 at = 0; at < file.bytes; at += kMaxPiece) {
         const u64 end = std::min(file.bytes, at + kMaxPiece);
@@ -43,7 +39,6 @@ Result<Buffer> readJournal(const std::string& path) {
         for (u64 page = at; page < end; page += kPage)
             if (!reads(page, kPage)) std::memset(bytes.data() + page, 0xff, kPage);
     }
-    ::close(file.fd);
     return bytes;
 }
 
@@ -64,18 +59,14 @@ Result<std::optional<JournalContents>> replayJournal(const std::string& dir, Ind
     return std::optional(std::move(contents));
 }
 
-Journal::~Journal() {
-    if (fd_ >= 0) ::close(fd_);
-}
-
 Result<> Journal::open() {
     const std::string path = journalPath(dir_);
     const bool missing = ::access(path.c_str(), F_OK) < 0 && errno == ENOENT;
     if (missing) TRY_OK(durable::writeFile(path, std::string(kFirstJournalBytes, '\0')));
     else TRY_OK(durable::syncFolder(dir_)); // the call that made it may have ended before its name was durable
-    TRY(const OpenFile file, openJournal(path, O_RDWR));
+    TRY(OpenFile file, openJournal(path, O_RDWR));
     fileBytes_ = file.bytes;
-    fd_ = file.fd;
+    fd_ = std::move(file.fd);
     return Ok{};
 }
 
@@ -109,7 +100,7 @@ Task<bool> Journal::append(const JournalHead& head, const std::vector<Buffer>& b
         if (written.code() != Code::NoSpace) health_.noteTrouble("journal write failed", written.error());
         co_return false;
     }
-    const auto synced = co_await io_.sync(fd_);
+    const auto synced = co_await io_.sync(fd_.get());
     if (!synced) {
         health_.noteTrouble("journal sync failed", synced.error());
         health_.becomeReadOnly("a sync failed");
@@ -131,7 +122,7 @@ Task<Result<>> Journal::write(Buffer record, u64 file_bytes) {
         std::memset(zeros.data(), 0, zeros.size());
         for (; missing > 0; missing -= parts.back().size()) parts.push_back(zeros.slice(0, std::min<u64>(missing, zeros.size())));
     }
-    co_return co_await io_.writeAll(fd_, std::move(parts), end_);
+    co_return co_await io_.writeAll(fd_.get(), parts, end_);
 }
 
 } // namespace skua::blocks

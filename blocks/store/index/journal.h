@@ -11,6 +11,7 @@
 
 #include "blocks/store/health.h"
 #include "blocks/store/index/journal_format.h"
+#include "blocks/store/owned_fd.h"
 
 namespace skua::blocks {
 
@@ -21,11 +22,10 @@ Result<std::optional<JournalContents>> replayJournal(const std::string& dir, Ind
 class Journal : StorePart {
 public:
     Journal(Context& context, Health& health) : StorePart(context), health_(health) {}
-    ~Journal();
 
     // Opens the file for writing, and makes it if it is not there. It blocks, and may run on any thread while it is sealed.
     Result<> open();
-    bool isOpen() const { return fd_ >= 0; }
+    bool isOpen() const { return fd_.isOpen(); }
     void continueAt(u64 next) { next_ = next; } // as replayJournal() has found
 
     // Returns the number of the first record of the next pass. One number is left out, so that a replay sees a gap where rows
@@ -42,7 +42,7 @@ private:
     Task<Result<>> write(Buffer record, u64 file_bytes);
 
     Health& health_;
-    int fd_ = -1;
+    OwnedFd fd_;
     u64 fileBytes_ = 0;
     u64 end_ = 0, next_ = 1; // the place and the number of the next record
     bool sealed_ = true;
