@@ -14,6 +14,7 @@
 #include "core/base/durable.h"
 #include "core/base/folder_format.h"
 #include "core/base/random.h"
+#include "core/base/text.h"
 #include "core/base/version.h"
 #include "core/data/rows.h"
 
@@ -23,9 +24,6 @@ namespace {
 constexpr const char* kKind = "skua-blocks";
 
 Error failed(const std::string& what, int error) { return Error(fromErrno(error), what + ": " + std::strerror(error)); }
-
-// The last line, of all before it.
-std::string sumLine(std::string_view text) { return "sum = " + toHex(XXH3_64bits(text.data(), text.size())) + "\n"; }
 
 std::string textOf(const DiskFormat& f) {
     std::string text = std::string("kind = ") + kKind + "\nversion = " + std::to_string(f.version) +
@@ -38,12 +36,8 @@ std::string textOf(const DiskFormat& f) {
 
 std::map<std::string, std::string> valuesOf(const std::string& text) {
     std::map<std::string, std::string> out;
-    for (std::size_t at = 0; at < text.size();) {
-        const std::size_t end = std::min(text.find('\n', at), text.size());
-        const std::string line = text.substr(at, end - at);
-        if (const auto mid = line.find(" = "); mid != line.npos) out[line.substr(0, mid)] = line.substr(mid + 3);
-        at = end + 1;
-    }
+    for (const std::string_view line : splitAt(text, '\n'))
+        if (const auto mid = line.find(" = "); mid != line.npos) out[std::string(line.substr(0, mid))] = line.substr(mid + 3);
     return out;
 }
 
@@ -59,9 +53,7 @@ Result<DiskFormat> parse(const std::string& dir, const std::string& text) {
     if (values["kind"] != kKind) return Error(Code::Invalid, path + " is of a \"" + values["kind"] + "\", not of a " + kKind);
     DiskFormat f;
     TRY(f.version, folderFormat(dir, values["version"]));
-    // Earlier releases wrote no sum.
-    if (const std::size_t end = text.find("sum = "); end != text.npos && text.substr(end) != sumLine(text.substr(0, end)))
-        return Error(Code::Corrupt, path + " is damaged: its lines do not match its sum");
+    if (contradictsItsSum(text)) return Error(Code::Corrupt, path + " is damaged: its lines do not match its sum");
     const auto cluster = fromHex(values["cluster"]), uuid = fromHex(values["uuid"]);
     if (!cluster || !uuid || !number(values["service"], f.service.value) || !number(values["incarnation"], f.incarnation.value) ||
         !number(values["capacity"], f.capacity) || !number(values["segment"], f.segment) || f.segment < 2 * kMaxBlock / 2 ||
@@ -112,6 +104,13 @@ Result<OwnedFd> lockFolder(const std::string& dir) {
 }
 
 } // namespace
+
+std::string sumLine(std::string_view text) { return "sum = " + toHex(XXH3_64bits(text.data(), text.size())) + "\n"; }
+
+bool contradictsItsSum(std::string_view text) {
+    const std::size_t end = text.find("sum = ");
+    return end != text.npos && text.substr(end) != sumLine(text.substr(0, end));
+}
 
 u64 segmentBytesFor(u64 capacity) {
     if (capacity >= 32ull << 30) return 257u << 20; // 64 slots of 4 MiB and their sums

@@ -32,6 +32,11 @@ struct DiskFormat {
 
 inline constexpr u64 kLeastCapacity = 128u << 20;
 
+// The last line of a disk's text files has the sum of all lines before it. Earlier releases wrote none, which is no
+// contradiction.
+std::string sumLine(std::string_view text);
+bool contradictsItsSum(std::string_view text);
+
 // Bytes of a segment file on a disk of this capacity.
 u64 segmentBytesFor(u64 capacity);
 

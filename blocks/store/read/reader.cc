@@ -73,11 +73,8 @@ Task<Result<Pages>> BlockReader::readSmall(BlockId id, BlockRow row, u32 offset,
     if (done.code() == Code::Unavailable) co_return done.error(); // it says nothing about the block
     if (done.code() == Code::NotFound) co_return notHere(id);
     if (!done) co_return Error(Code::Io, done.error().detail);
-    Pages out;
-    out.data = whole.slice(offset, length);
     const auto first = sums.begin() + offset / kPage;
-    out.sums.assign(first, first + length / kPage);
-    co_return out;
+    co_return Pages{whole.slice(offset, length), std::vector<u64>(first, first + length / kPage)};
 }
 
 Task<Result<bool>> BlockReader::verify(BlockId id) {

@@ -1,5 +1,6 @@
 #include "blocks/store/write/writer.h"
 
+#include <algorithm>
 #include "core/data/fingerprint.h"
 
 namespace skua::blocks {
@@ -103,19 +104,17 @@ Task<Result<>> BlockWriter::takePiece(BlockId id, u32 offset, Buffer data, std::
     w->heard = ring_.now();
 
     // A piece that comes again, because its answer was lost, is here. With other bytes it is a mistake.
-    std::size_t here = 0;
-    for (std::size_t i = 0; i < sums.size(); i++) here += w->have[first + i];
-    if (here != 0) {
+    const auto have = w->have.begin() + first;
+    if (const auto here = std::count(have, have + std::ssize(sums), true); here != 0) {
         const std::vector<u64> before = w->summer.pageSums();
-        bool same = here == sums.size();
-        for (std::size_t i = 0; same && i < sums.size(); i++) same = before[first + i] == sums[i];
-        if (!same) co_return Error(Code::Invalid, nameOf(id) + ": pages come twice, with other bytes");
+        if (here != std::ssize(sums) || !std::equal(sums.begin(), sums.end(), before.begin() + first))
+            co_return Error(Code::Invalid, nameOf(id) + ": pages come twice, with other bytes");
         co_return Ok{};
     }
     if (traffic_.waiting >= options_.max_waiting) co_return Error(Code::Busy, dir_ + ": too many pieces wait for the disk");
     w->summer.add(first, sums);
     addTo(w->fingerprint, seen.fingerprint);
-    for (std::size_t i = 0; i < sums.size(); i++) w->have[first + i] = true;
+    std::fill_n(have, sums.size(), true);
     w->pages += static_cast<u32>(sums.size());
     if (!w->place) {
         std::memcpy(w->small.data() + offset, data.data(), data.size());
@@ -227,12 +226,9 @@ void BlockWriter::dropAbandoned() {
 }
 
 void BlockWriter::leave(WritingPtr w) {
-    if (const auto it = open_.find(w->id); it != open_.end() && it->second == w) {
-        open_.erase(it);
-        traffic_.users--;
-    }
-    if (w->dropped) return;
-    w->dropped = true;
+    if (std::exchange(w->dropped, true)) return;
+    open_.erase(w->id);
+    traffic_.users--;
     if (const auto it = owners_.find(w->owner); it != owners_.end() && --it->second == 0) owners_.erase(it);
     if (!w->kept.empty()) keptBytes_ -= w->most;
     if (w->place) tasks_.spawn(giveBack(w));

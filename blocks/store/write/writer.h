@@ -59,9 +59,9 @@ private:
         std::vector<Buffer> kept; // for the journal: its only piece, and its sums
         BlockSummer summer;
         Fingerprint fingerprint{};
-        std::vector<bool> have; // pages
-        u32 pages = 0;          // how many
-        bool dropped = false, finishing = false;
+        std::vector<bool> have;                  // pages
+        u32 pages = 0;                           // how many
+        bool dropped = false, finishing = false; // It is in open_ until it is dropped.
         Event finished;
         Monotonic heard;
     };
