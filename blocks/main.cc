@@ -42,11 +42,9 @@ int fail(const Error& e) {
     return 1;
 }
 
-std::string baseName(const std::string& path) {
-    const std::size_t end = path.find_last_not_of('/');
-    if (end == path.npos) return "blocks";
-    const std::size_t begin = path.find_last_of('/', end);
-    return path.substr(begin == path.npos ? 0 : begin + 1, end - (begin == path.npos ? 0 : begin + 1) + 1);
+std::string baseName(std::string path) {
+    path.erase(path.find_last_not_of('/') + 1);
+    return path.empty() ? "blocks" : path.substr(path.find_last_of('/') + 1);
 }
 
 Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& service, Workers& workers) {

@@ -51,6 +51,7 @@ struct Served {
     bool changing = false;                            // its FORMAT is being written
     Result<net::KeyList> found_keys = net::KeyList{}; // from load() to add()
     net::KeyVersion keys_version;                     // of its copy of the list (work/key_copies.h)
+    bool writing_keys = false;                        // that copy
     Background background;
     Adopter adopter;
     Semaphore rebuilds{kMaxRebuildsOfDisk}; // so that a disk that hangs does not hold up the others

@@ -17,15 +17,8 @@ Cluster::Cluster(Clock& clock, net::Transport& transport, const std::vector<std:
     : clock_(clock),
       config_(std::move(config)),
       registry_(clock, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(3 * kSecond)),
-      shards_(clock, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(10 * kSecond)) {
-    for (const auto& a : registry) addresses_.push_back(net::Address{a});
-}
-
-void Cluster::setMap(registry::ClusterMap map) {
-    map_ = std::move(map);
-    servers_.clear();
-    for (const auto& row : map_.servers) servers_[row.id.value] = row.address;
-}
+      shards_(clock, transport, *this, ClientId{}, Random(randomFromKernel()), limitsOf(10 * kSecond)),
+      addresses_(registry) {}
 
 std::vector<RebuildSource> Cluster::sourcesOf(const SpanRecord& span) const {
     std::vector<RebuildSource> sources, bad;
@@ -34,8 +27,8 @@ std::vector<RebuildSource> Cluster::sourcesOf(const SpanRecord& span) const {
         if (b.service.value == 0) continue;
         const registry::DiskRow* disk = registry::rowWithId(map_.disks, b.service);
         if (!disk || disk->state == registry::DiskState::kDead) continue;
-        const auto at = servers_.find(disk->server.value);
-        if (at != servers_.end()) (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, at->second});
+        const auto* server = registry::rowWithId(map_.servers, disk->server);
+        if (server) (b.bad ? bad : sources).push_back({static_cast<u8>(i), b.service, b.id, server->address});
     }
     sources.insert(sources.end(), bad.begin(), bad.end());
     return sources;
@@ -67,16 +60,16 @@ std::vector<net::Address> Cluster::membersOf(GroupId group) {
     for (const auto& row : map_.groups)
         if (row.id == group)
             for (const raft::Member& m : row.members)
-                if (const auto it = servers_.find(m.server.value); it != servers_.end()) out.push_back(it->second);
+                if (const auto* server = registry::rowWithId(map_.servers, m.server)) out.push_back(server->address);
     if (group == kRegistryGroup)
-        for (const auto& a : addresses_)
-            if (std::ranges::find(out, a) == out.end()) out.push_back(a);
+        for (const std::string& text : addresses_)
+            if (std::ranges::count(out, text, &net::Address::text) == 0) out.push_back(net::Address{text});
     return out;
 }
 
 net::Address Cluster::addressOf(ServerId server) {
-    const auto it = servers_.find(server.value);
-    return it == servers_.end() ? net::Address{} : it->second;
+    const auto* row = registry::rowWithId(map_.servers, server);
+    return row ? row->address : net::Address{};
 }
 
 // After a restart the registry's ports may be others: the configuration knows.
@@ -84,10 +77,7 @@ void Cluster::suspect(GroupId group) {
     if (group != kRegistryGroup || config_.empty()) return;
     const auto config = Config::load(config_);
     if (!config) return;
-    const auto found = config->registry();
-    if (!found) return;
-    addresses_.clear();
-    for (const auto& a : *found) addresses_.push_back(net::Address{a});
+    if (const auto found = config->registry()) addresses_ = *found;
 }
 
 } // namespace skua::blocks

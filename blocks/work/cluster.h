@@ -5,7 +5,6 @@
 // answer is not remembered, so every request must be idempotent. Everything runs on the ring's thread.
 #pragma once
 
-#include <map>
 #include "blocks/messages.h"
 #include "core/async/sync.h"
 #include "core/cluster/map_client.h"
@@ -22,7 +21,7 @@ public:
     const registry::ClusterMap& map() const { return map_; }
     // Where the span's blocks are, in their order. Bad ones come last: parts of them may be right, and sums tell which.
     std::vector<RebuildSource> sourcesOf(const SpanRecord& span) const;
-    void setMap(registry::ClusterMap map);
+    void setMap(registry::ClusterMap map) { map_ = std::move(map); }
     // None: the registry has no newer one, or does not answer.
     Task<std::optional<registry::ClusterMap>> newerMap();
     // Brings hints() up to date. False: the registry does not answer.
@@ -42,13 +41,12 @@ private:
     Clock& clock_;
     const std::string config_;
     net::GroupCaller registry_, shards_;
-    std::vector<net::Address> addresses_; // of the registry
+    std::vector<std::string> addresses_; // of the registry
     registry::MapClient maps_{clock_};
     registry::ClusterMap map_;
     std::optional<registry::Work> work_;
     Monotonic workUntil_;
     Event workHeard_;
-    std::map<u32, net::Address> servers_; // by id
 };
 
 } // namespace skua::blocks

@@ -10,17 +10,9 @@ namespace {
 constexpr const char* kKindOfFile = "skua keys";
 std::string copyOn(const std::string& disk) { return disk + "/keys"; }
 
-} // namespace
-
-void KeyCopies::update() {
-    for (const auto& disk : service_.disks())
-        if (disk->keys_version < service_.gate().list().version && !service_.stopping() && writing_.insert(disk.get()).second)
-            disk->requests.spawn(write(*disk));
-}
-
-Task<> KeyCopies::write(Served& disk) {
+Task<> writeKeyCopy(Served& disk, const net::KeyList& list) {
     static log::OncePerSecond often;
-    const net::KeyList& list = service_.gate().list();
+    disk.writing_keys = true;
     // Without its folder, the disk's path belongs to another file system.
     while (disk.keys_version < list.version && disk.store->health().present()) {
         disk.keys_version = list.version;
@@ -29,7 +21,16 @@ Task<> KeyCopies::write(Served& disk) {
         const auto written = co_await std::move(job);
         if (!written && often.allow()) log::warn("the list of keys is not kept why=\"{}\"", written.error().message());
     }
-    writing_.erase(&disk);
+    disk.writing_keys = false;
+}
+
+} // namespace
+
+void updateKeyCopies(Service& service) {
+    const net::KeyList& list = service.gate().list();
+    for (const auto& disk : service.disks())
+        if (disk->keys_version < list.version && !service.stopping() && !disk->writing_keys)
+            disk->requests.spawn(writeKeyCopy(*disk, list));
 }
 
 Result<net::KeyList> readKeyCopy(const std::string& disk) {

@@ -1,25 +1,13 @@
-// KeyCopies: keeps the list of named keys in the file `keys` of every disk. A server that starts while the registry is away lets
+// Keeps the list of named keys in the file `keys` of every disk. A server that starts while the registry is away lets
 // clients in by the newest copy. A disk that hangs delays only its own copy. Everything runs on the ring's thread.
 #pragma once
 
-#include <set>
 #include "blocks/service.h"
 
 namespace skua::blocks {
 
-class KeyCopies {
-public:
-    explicit KeyCopies(Service& service) : service_(service) {}
-    // Starts to write the copies that are out of date.
-    void update();
-
-private:
-    Task<> write(Served& disk);
-
-    Service& service_;
-    std::set<const Served*> writing_;
-};
-
+// Starts to write the copies that are out of date.
+void updateKeyCopies(Service& service);
 // It blocks. A disk without the file has an empty list.
 Result<net::KeyList> readKeyCopy(const std::string& disk);
 

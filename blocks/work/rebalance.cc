@@ -43,17 +43,14 @@ Task<> RebalanceWorker::lookAtFills() {
 
 // True: one of our disks wants blocks.
 bool RebalanceWorker::want(const std::vector<Fill>& fills) {
-    bool any = false;
     const std::vector<Fill> fullest = fullestOf(fills);
     for (Balancing& b : balancing_) {
         const BlockServiceId id = b.served.disk.info().service;
         const Fill* own = fillOf(fills, id);
-        b.wanted = own && usable(b.served) ? wantedBy(*own, fullest, b.filling) : Wanted{};
-        b.filling = !b.wanted.from.empty();
+        b.wanted = own && usable(b.served) ? wantedBy(*own, fullest, b.filling()) : Wanted{};
         if (own) b.percent = static_cast<u32>(own->share() * 100);
-        any = any || b.filling;
     }
-    return any;
+    return std::ranges::any_of(balancing_, &Balancing::filling);
 }
 
 std::vector<shard::MoveTaker> RebalanceWorker::moveTakers() const {

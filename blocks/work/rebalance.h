@@ -23,7 +23,7 @@ private:
         const Served& served;
         Wanted wanted{};
         u32 percent = 0; // of its capacity in use
-        bool filling = false;
+        bool filling() const { return !wanted.from.empty(); }
         Monotonic next{}; // when shards are asked again: they had nothing
     };
     Task<> lookAtFills();

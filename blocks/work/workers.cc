@@ -1,5 +1,6 @@
 #include "blocks/work/workers.h"
 
+#include "blocks/work/key_copies.h"
 #include "blocks/work/parity.h"
 #include "core/cluster/key_client.h"
 
@@ -17,7 +18,8 @@ void Workers::start() {
     tendNewDisks();
     context_.ring.spawn(heartbeat_.beat());
     context_.ring.spawn(registry::followKeys(
-        cluster_.registry(), context_.service.gate(), [this] { keys_.update(); }, [this] { return stopping_.isSet(); }));
+        cluster_.registry(), context_.service.gate(), [this] { updateKeyCopies(context_.service); },
+        [this] { return stopping_.isSet(); }));
     context_.ring.spawn(finder_.find());
     context_.ring.spawn(repair_.repair(rebalance_));
 }
@@ -41,7 +43,7 @@ void Workers::tendNewDisks() {
         if (options_.scrub_ns) context_.ring.spawn(scrub.beginScrub());
         if (!disk.store->health().damage().empty()) context_.ring.spawn(scrub.reportMissing());
     }
-    keys_.update();
+    updateKeyCopies(context_.service);
     heartbeat_.announceSoon(); // the disk may have an older format
 }
 

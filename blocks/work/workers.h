@@ -10,7 +10,6 @@
 
 #include "blocks/work/garbage.h"
 #include "blocks/work/heartbeat.h"
-#include "blocks/work/key_copies.h"
 #include "blocks/work/rebalance.h"
 #include "blocks/work/sweep.h"
 
@@ -34,7 +33,6 @@ private:
     std::deque<GarbageWorker> garbage_; // by disk
     std::deque<SweepWorker> sweeps_;    // by disk
     std::deque<ScrubWorker> scrubs_;    // by disk
-    KeyCopies keys_{context_.service};
     GarbageFinder finder_{context_, garbage_};
     RepairWorker repair_{context_};
     RebalanceWorker rebalance_{context_, repair_};
