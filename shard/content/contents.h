@@ -76,7 +76,6 @@ void erasePastsOf(Context&, InodeId);                 // The inode is dead.
 void dropGarbage(Context&, BlockServiceId);           // The disk is gone for good.
 
 // --- blocks -----------------------------------------------------------------------------------------------------
-Result<> replaceBlock(Context&, const ReplaceBlock&);
 void reportBad(Context&, BlockServiceId, const std::vector<BlockId>&);
 Result<std::vector<FateOf>> fates(const Reading&, BlockServiceId, const std::vector<BlockId>&);
 void addGarbage(Context&, const std::vector<BlockRef>&); // those that are there

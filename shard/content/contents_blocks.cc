@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <set>
 #include "core/base/probe.h"
-#include "core/data/geometry.h"
 #include "raft/replica/backup.h"
 #include "shard/content/block_search.h"
 #include "shard/content/contents.h"
@@ -96,32 +95,6 @@ void reportBad(Context& ctx, BlockServiceId service, const std::vector<BlockId>&
         }
         rows.finish();
     }
-}
-
-Result<> replaceBlock(Context& ctx, const ReplaceBlock& op) {
-    auto span = SpanRows::get(ctx.rows, {op.content, op.offset});
-    if (!span || op.index >= span->blocks.size())
-        return Error(Code::NotFound, "no such span or block: it was replaced or removed");
-    const BlockRef& old = span->blocks[op.index];
-    if (old.id != op.old_id) return Error(Code::Conflict, "another block stands there by now");
-    if (op.block.sum != old.sum) return Error(Code::Invalid, "the new block has other bytes than the old one");
-    if (op.block.service.value == 0 || op.block.bad) return Error(Code::Invalid, "the new block is nowhere, or bad");
-    if (op.block.id.content != op.content || op.block.id.reservation != op.reservation)
-        return Error(Code::Invalid, "the new block is not of this content and reservation");
-    for (std::size_t i = 0; i < span->blocks.size(); i++)
-        if (i != op.index && span->blocks[i].service == op.block.service)
-            return Error(Code::Invalid, "another block of the span is on that service");
-    TRY_OK(reservations::use(ctx, op.reservation));
-    TRY_OK(reservations::useBlocks(ctx, op.reservation, op.content, {op.block.id}));
-    SpanRowsOf rows(ctx, op.content);
-    std::vector<BlockRef> replaced;
-    if (old.service.value != 0) replaced.push_back(old);
-    std::vector<BlockRef> blocks = span->blocks;
-    blocks[op.index] = op.block;
-    rows.setBlocks(*span, blocks);
-    rows.finish();
-    deferErasure(ctx, op.content, replaced, geometry::blockLength(span->geometry, span->length));
-    return Ok{};
 }
 
 } // namespace skua::shard::contents

@@ -78,26 +78,17 @@ std::optional<SpanRecord> firstIn(const store::Reader& rows, ContentId content, 
 
 std::optional<SpanRecord> spanAt(const store::Reader& rows, ContentId content, u64 offset) {
     // Rows can be found only forwards. Go back in growing steps until some span begins before or at `offset`.
-    u64 back = 1u << 16, from = 0;
     std::optional<SpanRecord> best;
-    for (;; back = back > (u64{1} << 60) ? back : back * 4) {
-        from = offset > back ? offset - back : 0;
+    for (u64 back = 1u << 16; !best; back = back > (u64{1} << 60) ? back : back * 4) {
+        const u64 from = offset > back ? offset - back : 0;
         best = firstIn(rows, content, from, offset);
-        if (best || from == 0) break;
+        if (!best && from == 0) return std::nullopt;
     }
-    if (!best) return std::nullopt;
-    // Then halve, towards the last one that does.
-    u64 low = best->offset + 1, high = offset;
-    while (low <= high) {
-        if (best->end() > offset) break; // spans do not overlap: this is it
-        const u64 middle = low + (high - low) / 2;
-        if (auto s = firstIn(rows, content, middle, high)) {
-            best = std::move(s);
-            low = best->offset + 1;
-        } else {
-            if (middle == low) break;
-            high = middle - 1;
-        }
+    // Then halve, towards the last one that does. Spans do not overlap, so one that reaches beyond `offset` is that one.
+    for (u64 high = offset; best->offset < high && best->end() <= offset;) {
+        const u64 low = best->offset + 1, middle = low + (high - low) / 2;
+        if (auto later = firstIn(rows, content, middle, high)) best = std::move(later);
+        else high = middle - 1;
     }
     if (best->end() <= offset) return std::nullopt;
     return best;
@@ -108,19 +99,14 @@ bool readSpans(const store::Reader& rows, ContentId content, u64 from, u32 limit
     if (!first) return false;
     bool more = false;
     u64 next = first->offset;
-    SpanRows::scan(
-        rows, ContentPrefix{content},
-        [&](const SpanKey&, const SpanRecord& s) {
-            if (s.offset != next) return false; // a dying content: nothing may look like a hole
-            if (to.size() == limit) {
-                more = true;
-                return false;
-            }
-            next = s.end();
-            to.push_back(s);
-            return true;
-        },
-        SpanKey{content, first->offset});
+    const auto take = [&](const SpanKey&, const SpanRecord& s) {
+        if (s.offset != next) return false; // a dying content: nothing may look like a hole
+        more = to.size() == limit;
+        if (!more) to.push_back(s);
+        next = s.end();
+        return !more;
+    };
+    SpanRows::scan(rows, ContentPrefix{content}, take, SpanKey{content, first->offset});
     return more;
 }
 

@@ -9,8 +9,7 @@ Result<Done> apply<SetXattr>(Context& ctx, const SetXattr& op) {
     TRY_OK(inodes::checkXattr(op.xattr.name, op.xattr.value));
     if (op.xattr_mode > XattrMode::kReplace) return Error(Code::Invalid, "an unknown way to set an attribute");
     TRY(Inode row, inodes::load(ctx.config, ctx.rows, op.inode));
-    auto at = std::lower_bound(row.xattrs.begin(), row.xattrs.end(), op.xattr.name,
-                               [](const Xattr& x, const std::string& name) { return x.name < name; });
+    auto at = std::ranges::lower_bound(row.xattrs, op.xattr.name, {}, &Xattr::name);
     const bool there = at != row.xattrs.end() && at->name == op.xattr.name;
     if (there && op.xattr_mode == XattrMode::kCreate) return Code::Exists;
     if (!there && op.xattr_mode == XattrMode::kReplace) return Code::NoAttribute;

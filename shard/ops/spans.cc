@@ -13,27 +13,23 @@ namespace skua::shard {
 template <>
 Result<Spans::Reply> read(const Reading& r, const Spans& op) {
     TRY_OK(checkIsHere(r.config, op.content));
+    Spans::Reply reply;
+    reply.read_key = readKeyOf(r.keys.readKeyKey(), op.content, r.volume());
     // Asked for no span: the read key alone, also of a content that is still being written. Its writer reads back
     // what it sent and does not hold any more.
-    if (op.limit == 0) {
-        Spans::Reply key;
-        key.read_key = readKeyOf(r.keys.readKeyKey(), op.content, r.volume());
-        return key;
-    }
+    if (op.limit == 0) return reply;
     const bool any = r.server && op.generation == Generation{};
     const bool upload = uploads::isUnfinished(r.rows, op.content);
     if (!any && (upload || Staged::has(r.rows, {op.content}))) return Error(Code::Stale, "this content is not committed yet");
     const EditedRow edited = Edited::get(r.rows, {op.content}).value_or(EditedRow{kFirstGeneration});
     if (!any && (op.generation < (op.exact ? edited.generation : edited.lastReshaped()) || op.generation > edited.generation))
         return Error(Code::Stale, "the content has another generation: open the file again");
-    Spans::Reply reply;
     const u32 limit = std::clamp(op.limit, 1u, contents::kMostSpans);
     reply.more = (upload || (any && snapshots::isKeptContent(r.rows, op.content)) ? uploads::readSpans : contents::readSpans)(
         r.rows, op.content, op.from, limit, reply.spans);
     if (reply.spans.empty() && op.from == 0 && !Edited::has(r.rows, {op.content}))
         return Error(Code::Stale, "this content has no spans, or not any more: open the file again");
     if (!any) reply.patches = readPatches(r.rows, op.content, op.from, op.limit, reply.spans, reply.more);
-    reply.read_key = readKeyOf(r.keys.readKeyKey(), op.content, r.volume());
     return reply;
 }
 
