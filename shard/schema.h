@@ -227,6 +227,7 @@ struct SpanKey {
     ContentId content;
     u64 offset = 0;
     FIELDS(content, offset)
+    friend auto operator<=>(const SpanKey&, const SpanKey&) = default;
 };
 struct ContentPrefix {
     ContentId content;

@@ -183,7 +183,7 @@ void Repairs::note(ContentId content, const SpanRecord& span, const Disks& disks
         return;
     }
     tally.spans++;
-    const Place place{content, span.offset};
+    const SpanKey place{content, span.offset};
     if (const auto task = underWay_.find(place); task != underWay_.end()) {
         if (task->second.from.value == 0) return;
         underWay_.erase(task); // repair does not wait for a move, which lasts kMoveNs if its server has died
@@ -196,15 +196,15 @@ void Repairs::note(ContentId content, const SpanRecord& span, const Disks& disks
 
 // Others may do what was not done in time.
 void Repairs::endLate(const store::Reader& rows, const Disks& disks, Age now) {
-    std::vector<Place> late;
+    std::vector<SpanKey> late;
     for (const auto& [place, task] : underWay_)
         if (task.until <= now) late.push_back(place);
-    for (const Place& place : late) {
+    for (const SpanKey& place : late) {
         PROBE("a repair was not done in time");
         underWay_.erase(place);
         if (overdue_.size() < kMostQueued) overdue_.insert(place);
         Tally counted; // it is in `known_`
-        if (const auto span = SpanRows::get(rows, {place.content, place.offset})) note(place.content, *span, disks, counted);
+        if (const auto span = SpanRows::get(rows, place)) note(place.content, *span, disks, counted);
     }
 }
 
@@ -221,12 +221,12 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
     std::vector<Queued> again;
     for (auto level = queue_.begin(); level != queue_.end() && out.size() < most;) {
         const u8 spare = level->first;
-        Place& passed = passed_[{taker.service, spare}];
+        SpanKey& passed = passed_[{taker.service, spare}];
         auto at = queue_.lower_bound({spare, passed});
         std::size_t tried = 0;
         while (at != queue_.end() && at->first == spare && tried++ < kTried && out.size() < most) {
-            const Place place = at->second;
-            const auto span = SpanRows::get(rows, {place.content, place.offset});
+            const SpanKey place = at->second;
+            const auto span = SpanRows::get(rows, place);
             const Damage damage = span ? damageOf(*span, disks) : Damage{};
             if (!damage.needsRepair() || !damage.readable(*span) || damage.spare(*span) != spare) {
                 at = queue_.erase(at);
@@ -247,7 +247,7 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
             out.push_back({place.content, *span, *index, taker.service});
         }
         const bool end = at == queue_.end() || at->first != spare;
-        passed = end ? Place{} : at->second;
+        passed = end ? SpanKey{} : at->second;
         level = queue_.upper_bound({spare, {{~u64{0}}, ~u64{0}}});
     }
     queue_.insert(again.begin(), again.end());

@@ -70,12 +70,7 @@ public:
     void fill(GetMoves::Reply& reply, Age now);
 
 private:
-    struct Place { // of a span
-        ContentId content;
-        u64 offset = 0;
-        friend auto operator<=>(const Place&, const Place&) = default;
-    };
-    using Queued = std::pair<u8, Place>; // how many more blocks the span can lose; where it is
+    using Queued = std::pair<u8, SpanKey>; // how many more blocks the span can lose; where it is
     struct Task {
         Age until;
         BlockServiceId from; // 0: a repair; else a healthy block moves
@@ -115,10 +110,10 @@ private:
 
     Crowding crowding_;
     std::set<Queued> queue_;
-    std::map<Place, Task> underWay_;
-    std::set<Place> overdue_; // queued again because a disk did not finish them: any class may take them
-    std::map<std::pair<BlockServiceId, u8>, Place> passed_; // what a disk could not take is not shown to it again at once
-    Tally known_, found_;                                   // by the last whole survey, and by the one that is under way
+    std::map<SpanKey, Task> underWay_;
+    std::set<SpanKey> overdue_; // queued again because a disk did not finish them: any class may take them
+    std::map<std::pair<BlockServiceId, u8>, SpanKey> passed_; // what a disk could not take is not shown to it again at once
+    Tally known_, found_;                                     // by the last whole survey, and by the one that is under way
     bool complete_ = false, surveying_ = false;
     u64 changes_ = 0; // of the disks, that the survey knows
     std::set<BlockServiceId> services_;

@@ -75,14 +75,13 @@ bool Repairs::moveOne(const store::Reader& rows, const Disks& disks, const MoveT
     const auto visit = [&](const SpanKey& key, const SpanRecord& span) {
         if (search.spans_left == 0) return false;
         search.spans_left--;
-        const Place place{key.content, key.offset};
         const auto index = movable(span, disks, from.service, taker.service);
         const u64 length = span.geometry.hole() ? 0 : geometry::blockLength(span.geometry, span.length);
-        if (!index || length > from.longest || underWay_.contains(place)) return true;
+        if (!index || length > from.longest || underWay_.contains(key)) return true;
         log::info("rebalance content={} offset={} block={} from={} to={} why=\"disk {} is {}% full, disk {} {}%\"",
                   key.content.value, key.offset, *index, from.service.value, taker.service.value, from.service.value,
                   from.percent, taker.service.value, taker.percent);
-        underWay_[place] = {Age{search.now.value + kMoveNs}, from.service};
+        underWay_[key] = {Age{search.now.value + kMoveNs}, from.service};
         search.moves.push_back({key.content, span, *index, taker.service});
         found = true;
         return false;
