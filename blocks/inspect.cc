@@ -10,7 +10,7 @@
 namespace skua::blocks {
 namespace {
 
-Task<Result<u64>> checkAll(Store& store) {
+Task<Result<u64>> checkAll(Store& store, std::FILE* findings) {
     u64 bad = 0;
     BlockId after;
     for (;;) {
@@ -20,8 +20,7 @@ Task<Result<u64>> checkAll(Store& store) {
             const auto good = co_await store.reader().verify(b.id);
             if (good && *good) continue;
             bad++;
-            std::puts(
-                fmt::format("bad {}.{}.{} length={}", b.id.content.value, b.id.reservation.value, b.id.n, b.length).c_str());
+            fmt::print(findings, "bad {}.{}.{} length={}\n", b.id.content.value, b.id.reservation.value, b.id.n, b.length);
         }
         if (part.size() < kMaxIdsPerMessage) co_return bad;
     }
@@ -34,6 +33,7 @@ Result<bool> printDisk(const InspectOptions& options) {
     const DiskFormat& f = disk.info();
     u64 blocks = 0, bytes = 0, bad = 0, unsettled = 0;
     std::vector<std::string> wrong;
+    std::FILE* const findings = options.json ? stderr : stdout;
     const bool used = f.service != BlockServiceId{} || std::filesystem::exists(dir + "/index/CURRENT");
     if (used) {
         TRY(const auto index, Index::open(dir, Index::For::kLooking));
@@ -58,11 +58,11 @@ Result<bool> printDisk(const InspectOptions& options) {
         auto ring = Ring::makeOrExit();
         Store store(*ring, dir, {.capacity = f.capacity, .segment = f.segment, .ahead = 0, .new_disk = false});
         TRY_OK(store.start());
-        const auto found = runBlocking(*ring, checkAll(store));
+        const auto found = runBlocking(*ring, checkAll(store, findings));
         runBlocking(*ring, store.stop());
         TRY(bad, found);
     }
-    for (const auto& w : wrong) std::printf("wrong: %s\n", w.c_str());
+    for (const auto& w : wrong) fmt::print(findings, "wrong: {}\n", w);
     const char* format =
         options.json ? R"({{"cluster": "{}", "service": {}, "incarnation": {}, "capacity": {}, "blocks": {}, "bytes": {}, )"
                        R"("unsettled": {}, "bad": {}, "wrong": {}}})"

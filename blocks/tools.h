@@ -9,7 +9,7 @@
 namespace skua::blocks {
 
 // Prints what is on a stopped disk; `check` reads every block and compares its sums (a bad one is marked).
-// Exit status: 0, or 1 if something is wrong.
+// With `json`, the lines about what is wrong or bad go to standard error. Exit status: 0, or 1 if something is wrong.
 struct InspectOptions {
     std::string dir;
     bool list = false, check = false, json = false;

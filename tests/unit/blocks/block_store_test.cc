@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include <cstring>
 #include <fstream>
+#include "blocks/tools.h"
 #include "tests/unit/support/store_world.h"
 
 namespace skua::blocks {
@@ -298,6 +299,27 @@ TEST(Disk, IsRefusedToAnotherClusterAndToASecondProcessByNames) {
     const auto second = Disk::open(folder.path, kCluster);
     ASSERT_EQ(second.code(), Code::Busy);
     EXPECT_NE(second.error().detail.find(std::to_string(getpid())), std::string::npos);
+}
+
+TEST(Inspect, KeepsItsFindingsOutOfTheJson) {
+    Folder folder;
+    ASSERT_TRUE(Disk::format(folder.path, kCluster, kCapacity));
+    {
+        const auto index = Index::open(folder.path);
+        ASSERT_TRUE(index);
+        const std::vector<IndexChange> stray{{blockKey(kUnsettledTable, blockId(1)), std::string(), false}};
+        ASSERT_TRUE((*index)->commit(stray));
+    }
+    for (const bool json : {false, true}) {
+        testing::internal::CaptureStdout();
+        testing::internal::CaptureStderr();
+        const int status = inspect({.dir = folder.path, .json = json});
+        const std::string err = testing::internal::GetCapturedStderr(), out = testing::internal::GetCapturedStdout();
+        EXPECT_EQ(status, 1);
+        EXPECT_TRUE(out.starts_with(json ? "{" : "wrong: ")) << out;
+        EXPECT_TRUE(out.ends_with(json ? "\"wrong\": 1}\n" : "wrong=1\n")) << out;
+        EXPECT_EQ(err.contains("wrong: "), json) << err;
+    }
 }
 
 TEST(Disk, KeepsItsIdentity) {
