@@ -57,14 +57,6 @@ constexpr std::size_t extraOf(const T& v) {
     else return 0;
 }
 
-template <class E>
-constexpr std::size_t extraOfAll(const std::vector<E>& v) {
-    std::size_t n = 0;
-    if constexpr (holdsWidened<E>())
-        for (const E& e : v) n += extraOf(e);
-    return n;
-}
-
 // Without the fields that came later: those stand behind the whole of which v is a part.
 template <class T>
 constexpr std::size_t sizeOf(const T& v) {
@@ -74,9 +66,9 @@ constexpr std::size_t sizeOf(const T& v) {
     else if constexpr (Vector<T>) {
         using E = typename T::value_type;
         std::size_t n = 4;
-        if constexpr (usualSize<E>() != 0) return n + v.size() * usualSize<E>() + extraOfAll(v);
+        if constexpr (usualSize<E>() != 0 && !holdsWidened<E>()) return n + v.size() * usualSize<E>();
         else {
-            if constexpr (growsInside<E>())
+            if constexpr (GrowsInside<E>)
                 if (std::any_of(v.begin(), v.end(), [](const E& e) { return lateFields(e) != 0; })) {
                     for (const auto& e : v) n += 4 + wholeSizeOf(e);
                     return n;
@@ -86,7 +78,7 @@ constexpr std::size_t sizeOf(const T& v) {
         }
     } else if constexpr (Optional<T>) {
         if (!v) return 1;
-        if constexpr (growsInside<typename T::value_type>())
+        if constexpr (GrowsInside<typename T::value_type>)
             if (lateFields(*v) != 0) return 1 + 4 + wholeSizeOf(*v);
         return 1 + sizeOf(*v);
     } else if constexpr (Variant<T>) return 1 + std::visit([](const auto& m) { return sizeOf(m); }, v);
@@ -101,7 +93,7 @@ constexpr std::size_t sizeOf(const T& v) {
 template <class T>
 constexpr std::size_t wholeSizeOf(const T& v) {
     std::size_t n = sizeOf(v);
-    if constexpr (growsInside<T>()) {
+    if constexpr (GrowsInside<T>) {
         std::size_t left = lateFields(v);
         eachLateField(v, [&](const auto& f, const auto&, u32) { n += left == 0 ? 0 : (left--, sizeOf(f)); });
     }
@@ -161,7 +153,7 @@ inline u8* put(u8* p, const T& v) {
         using E = typename T::value_type;
         CHECK(v.size() <= kMaxElements);
         const u32 count = static_cast<u32>(v.size());
-        if constexpr (growsInside<E>())
+        if constexpr (GrowsInside<E>)
             if (std::any_of(v.begin(), v.end(), [](const E& e) { return lateFields(e) != 0; })) {
                 p = put(p, count | kSizedElements);
                 for (const auto& e : v) p = putSized(p, e);
@@ -178,7 +170,7 @@ inline u8* put(u8* p, const T& v) {
         for (const auto& e : v) p = put(p, e);
         return p;
     } else if constexpr (Optional<T>) {
-        if constexpr (growsInside<typename T::value_type>())
+        if constexpr (GrowsInside<typename T::value_type>)
             if (v && lateFields(*v) != 0) return putSized(put(p, kSizedValue), *v);
         *p++ = v.has_value();
         return v ? put(p, *v) : p;
@@ -198,7 +190,7 @@ inline u8* put(u8* p, const T& v) {
 template <class T>
 inline u8* putWhole(u8* p, const T& v) {
     p = put(p, v);
-    if constexpr (growsInside<T>()) {
+    if constexpr (GrowsInside<T>) {
         std::size_t left = lateFields(v);
         eachLateField(v, [&](const auto& f, const auto&, u32) { p = left == 0 ? p : (left--, put(p, f)); });
     }
@@ -278,7 +270,7 @@ template <class T>
 inline const u8* getWhole(const u8* p, const u8* end, T& v) {
     const u8* const begin = p;
     p = get(p, end, v);
-    if constexpr (growsInside<T>()) {
+    if constexpr (GrowsInside<T>) {
         if (!p) return nullptr;
         eachLateField(v, [&](auto& f, const auto& fresh, u32) {
             if (p == end) f = fresh;
@@ -319,7 +311,7 @@ inline const u8* get(const u8* p, const u8* end, T& v) {
         using E = typename T::value_type;
         u32 n;
         if (!(p = get(p, end, n))) return nullptr;
-        const bool sized = growsInside<E>() && n & kSizedElements;
+        const bool sized = GrowsInside<E> && n & kSizedElements;
         if (sized) n ^= kSizedElements;
         if (n > kMaxElements) return nullptr;
         const std::size_t least = sized ? 4 : usualSize<E>() != 0 ? usualSize<E>() : 1;
@@ -335,7 +327,7 @@ inline const u8* get(const u8* p, const u8* end, T& v) {
             v.clear();
         }
         v.reserve(n < 1024 ? n : 1024);
-        if constexpr (growsInside<E>())
+        if constexpr (GrowsInside<E>)
             if (sized) {
                 bool late = false;
                 for (u32 i = 0; i < n && p; i++) {
@@ -349,7 +341,7 @@ inline const u8* get(const u8* p, const u8* end, T& v) {
     } else if constexpr (Optional<T>) {
         if (left < 1) return nullptr;
         const u8 form = *p++;
-        if constexpr (growsInside<typename T::value_type>())
+        if constexpr (GrowsInside<typename T::value_type>)
             if (form == kSizedValue) {
                 p = getSized(p, end, v.emplace());
                 return lateFields(*v) != 0 ? p : nullptr;
@@ -378,7 +370,7 @@ template <Fielded T>
     const u8* p = reinterpret_cast<const u8*>(in.data());
     const u8* const end = p + in.size();
     eachFirstField(v, [&p, end](auto& f) { p = p && p != end ? get(p, end, f) : p; });
-    if constexpr (growsInside<T>()) eachLateField(v, [&](auto& f, const auto&, u32) { p = p && p != end ? get(p, end, f) : p; });
+    if constexpr (GrowsInside<T>) eachLateField(v, [&](auto& f, const auto&, u32) { p = p && p != end ? get(p, end, f) : p; });
     return p == end;
 }
 

@@ -26,8 +26,8 @@ std::size_t keySize(const T& v, bool last = true) {
     else if constexpr (StrongId<T>) return sizeof v.value;
     else if constexpr (std::is_same_v<T, std::string>) return v.size() + (last ? 0 : 1);
     else {
-        static_assert(!growsInside<T>(), "a key never grows: make another table");
-        constexpr std::size_t n = listedCount<T>();
+        static_assert(!GrowsInside<T>, "a key never grows: make another table");
+        constexpr std::size_t n = PartsOf<T>::kCount;
         return v.fields([&](const auto&... f) {
             std::size_t i = 0, size = 0;
             ((size += keySize(f, last && ++i == n)), ...);
@@ -57,7 +57,7 @@ char* writeKey(char* p, const T& v, bool last = true) {
         if (!last) *p++ = '\0';
         return p;
     } else {
-        constexpr std::size_t n = listedCount<T>();
+        constexpr std::size_t n = PartsOf<T>::kCount;
         v.fields([&](const auto&... f) {
             std::size_t i = 0;
             ((p = writeKey(p, f, last && ++i == n)), ...);
@@ -98,7 +98,7 @@ const char* getKey(const char* p, const char* end, T& v, bool last = true) {
         v.assign(p, nul);
         return nul + 1;
     } else {
-        constexpr std::size_t n = listedCount<T>();
+        constexpr std::size_t n = PartsOf<T>::kCount;
         v.fields([&](auto&... f) {
             std::size_t i = 0;
             (void)((p = getKey(p, end, f, last && ++i == n)) && ...);

@@ -14,15 +14,7 @@ template <class T>
 constexpr bool mayNeedMore() {
     if constexpr (WidenedId<T> || Grown<T> || requires { T::kSince; }) return true;
     else if constexpr (Vector<T> || Optional<T>) return mayNeedMore<typename T::value_type>();
-    else if constexpr (Fielded<T>)
-        return decltype(std::declval<T&>().fields([](auto&... f) {
-            return std::bool_constant<(false || ... || mayNeedMore<std::remove_cvref_t<decltype(f)>>())>{};
-        }))::value;
-    else if constexpr (Variant<T>)
-        return []<class... M>(std::type_identity<std::variant<M...>>) {
-            return (false || ... || mayNeedMore<M>());
-        }(std::type_identity<T>{});
-    else return false;
+    else return []<class... P>(Types<P...>) { return (false || ... || mayNeedMore<P>()); }(PartsOf<T>{});
 }
 
 template <class T>

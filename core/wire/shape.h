@@ -46,12 +46,28 @@ concept Variant = kIsInstance<T, std::variant>;
 template <class T>
 concept Grown = Fielded<T> && requires { T::kGrown; };
 
+template <class... T>
+struct Types {
+    static constexpr std::size_t kCount = sizeof...(T);
+};
+template <class T>
+constexpr auto partsOf() {
+    if constexpr (Fielded<T>)
+        return decltype(std::declval<T&>().fields([](auto&... f) { return Types<std::remove_cvref_t<decltype(f)>...>{}; })){};
+    else if constexpr (Variant<T>)
+        return []<class... M>(std::type_identity<std::variant<M...>>) { return Types<M...>{}; }(std::type_identity<T>{});
+    else return Types<>{};
+}
+// The types of a struct's fields, or of a variant's alternatives. Other types have no parts.
+template <class T>
+using PartsOf = decltype(partsOf<T>());
+
 // --- sizes ------------------------------------------------------------------------------------------
 
 template <class T>
 constexpr std::size_t usualSize();
 template <class... F>
-constexpr std::size_t usualSizeOfAll() {
+consteval std::size_t usualSizeOfAll(Types<F...>) {
     if constexpr ((true && ... && (usualSize<F>() != 0))) return (0 + ... + usualSize<F>());
     else return 0;
 }
@@ -62,44 +78,13 @@ constexpr std::size_t usualSize() {
     else if constexpr (WidenedId<T>) return sizeof(typename T::narrow);
     else if constexpr (StrongId<T>) return sizeof(T::value);
     else if constexpr (ByteArray<T>) return sizeof(T);
-    else if constexpr (Fielded<T> && !Grown<T>)
-        return decltype(std::declval<T&>().fields([](auto&... f) {
-            return std::integral_constant<std::size_t, usualSizeOfAll<std::remove_cvref_t<decltype(f)>...>()>{};
-        }))::value;
+    else if constexpr (Fielded<T> && !Grown<T>) return usualSizeOfAll(PartsOf<T>{});
     else return 0;
 }
 
-// --- properties that a struct has if one of its members has them ---------------------------------------
-
-struct HoldsWidened {
-    template <class T>
-    static constexpr bool of = WidenedId<T>;
-};
-struct GrowsInside {
-    template <class T>
-    static constexpr bool of = Grown<T>;
-};
-template <class Property, class T>
-constexpr bool anyHas() {
-    if constexpr (Property::template of<T>) return true;
-    else if constexpr (Fielded<T>)
-        return decltype(std::declval<T&>().fields([](auto&... f) {
-            return std::bool_constant<(false || ... || anyHas<Property, std::remove_cvref_t<decltype(f)>>())>{};
-        }))::value;
-    else if constexpr (Variant<T>)
-        return []<class... M>(std::type_identity<std::variant<M...>>) {
-            return (false || ... || anyHas<Property, M>());
-        }(std::type_identity<T>{});
-    else return false;
-}
 template <class T>
 constexpr bool holdsWidened() {
-    return anyHas<HoldsWidened, T>();
-}
-// There are fields in it that came later. Those of elements of its vectors and optionals are not in it: they stand there.
-template <class T>
-constexpr bool growsInside() {
-    return anyHas<GrowsInside, T>();
+    return WidenedId<T> || []<class... P>(Types<P...>) { return (false || ... || holdsWidened<P>()); }(PartsOf<T>{});
 }
 
 // --- proofs at compile time --------------------------------------------------------------------------
@@ -115,14 +100,9 @@ consteval std::size_t memberCount() {
     if constexpr (requires { T{A{}..., AnyType{}}; }) return memberCount<T, A..., AnyType>();
     else return sizeof...(A);
 }
-template <class T>
-consteval std::size_t listedCount() {
-    return decltype(std::declval<T&>().fields(
-        [](auto&... f) { return std::integral_constant<std::size_t, sizeof...(f)>{}; }))::value;
-}
 // FIELDS names every member.
 template <class T>
-concept Complete = memberCount<T>() == listedCount<T>();
+concept Complete = memberCount<T>() == PartsOf<T>::kCount;
 
 // GROWN names levels that there are, and fewer fields than there are; both rise.
 template <Grown T>
@@ -134,7 +114,7 @@ consteval bool grewInOrder() {
         level = T::kGrown[i];
         fields = T::kGrown[i + 1];
     }
-    return std::size(T::kGrown) % 2 == 0 && level <= kLevel && fields < listedCount<T>();
+    return std::size(T::kGrown) % 2 == 0 && level <= kLevel && fields < PartsOf<T>::kCount;
 }
 
 template <class V>
@@ -178,23 +158,18 @@ constexpr void eachFirstField(T& v, V&& visit) {
 template <class T>
 constexpr u64 grownLevels() {
     static_assert(kLevel < 64);
-    if constexpr (!growsInside<T>()) return 0;
-    else if constexpr (Variant<T>)
-        return
-            []<class... M>(std::type_identity<std::variant<M...>>) { return (grownLevels<M>() | ...); }(std::type_identity<T>{});
-    else {
-        u64 levels = decltype(std::declval<T&>().fields([](auto&... f) {
-            return std::integral_constant<u64, (u64{0} | ... | grownLevels<std::remove_cvref_t<decltype(f)>>())>{};
-        }))::value;
-        if constexpr (Grown<T>) {
-            static_assert(grewInOrder<T>(), "GROWN(level, n, ...): levels up to kLevel, and how many fields there were before");
-            for (std::size_t i = 0; i < std::size(T::kGrown); i += 2) levels |= u64{1} << T::kGrown[i];
-        }
-        return levels;
+    u64 levels = []<class... P>(Types<P...>) { return (u64{0} | ... | grownLevels<P>()); }(PartsOf<T>{});
+    if constexpr (Grown<T>) {
+        static_assert(grewInOrder<T>(), "GROWN(level, n, ...): levels up to kLevel, and how many fields there were before");
+        for (std::size_t i = 0; i < std::size(T::kGrown); i += 2) levels |= u64{1} << T::kGrown[i];
     }
+    return levels;
 }
 template <class T>
 inline constexpr u64 kGrownLevels = grownLevels<std::remove_const_t<T>>();
+// It has fields that came later. Those in the elements of its vectors and optionals do not count, because they are encoded there.
+template <class T>
+concept GrowsInside = (kGrownLevels<T> != 0);
 template <class T>
 inline const T kDefault{};
 
@@ -239,7 +214,7 @@ constexpr void eachFieldOfLevels(T& v, V& visit) {
 // visit(field, its default, its level) for all that came later, in the order in which they are encoded.
 template <class T, class V>
 constexpr void eachLateField([[maybe_unused]] T& v, [[maybe_unused]] V&& visit) {
-    if constexpr (kGrownLevels<T> != 0) eachFieldOfLevels<kGrownLevels<T>>(v, visit);
+    if constexpr (GrowsInside<T>) eachFieldOfLevels<kGrownLevels<T>>(v, visit);
 }
 
 // How many of them are encoded: none behind the last that has not its default.
