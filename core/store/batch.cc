@@ -2,7 +2,6 @@
 
 #include <xxhash.h>
 #include <algorithm>
-#include <cstring>
 #include "core/base/check.h"
 #include "core/wire/codec.h"
 
@@ -64,7 +63,7 @@ u32 Batch::add(std::string_view key) {
     r.hash = hashOf(key);
     r.key_at = reserve(key.size());
     r.key_size = static_cast<u32>(key.size());
-    if (!key.empty()) std::memcpy(bytes_.data() + r.key_at, key.data(), key.size());
+    key.copy(bytes_.data() + r.key_at, key.size());
     rows_.push_back(r);
     const u32 at = static_cast<u32>(rows_.size() - 1);
     link(at);
@@ -83,12 +82,8 @@ u8* Batch::resize(u32 at, std::size_t size) {
 }
 
 void Batch::set(u32 at, std::optional<std::string_view> value) {
-    if (!value) {
-        rows_[at].there = false;
-        return;
-    }
-    u8* to = resize(at, value->size());
-    if (!value->empty()) std::memcpy(to, value->data(), value->size());
+    if (value) value->copy(reinterpret_cast<char*>(resize(at, value->size())), value->size());
+    else rows_[at].there = false;
 }
 
 u8* Batch::put(std::string_view key, std::size_t size, bool fresh) {
@@ -101,8 +96,7 @@ u8* Batch::put(std::string_view key, std::size_t size, bool fresh) {
 }
 
 void Batch::put(std::string_view key, std::string_view value) {
-    u8* to = put(key, value.size());
-    if (!value.empty()) std::memcpy(to, value.data(), value.size());
+    value.copy(reinterpret_cast<char*>(put(key, value.size())), value.size());
 }
 
 void Batch::erase(std::string_view key) {

@@ -95,14 +95,14 @@ private:
 };
 
 // Writes on top of a Reader: sees its own writes, changes nothing below; who made it writes writes() to the Kv.
-class Transaction final : public Reader {
+class Transaction : public Reader {
 public:
     explicit Transaction(const Reader& base);
     Transaction(const Transaction&) = delete;
-    std::optional<std::string_view> find(std::string_view whole, std::string& room) const override;
-    void walk(std::string_view from, std::string_view to, const Visit& visit) const override;
-    bool failed() const override { return base_.failed(); }
-    void fail() const override { base_.fail(); }
+    std::optional<std::string_view> find(std::string_view whole, std::string& room) const final;
+    void walk(std::string_view from, std::string_view to, const Visit& visit) const final;
+    bool failed() const final { return base_.failed(); }
+    void fail() const final { base_.fail(); }
 
     void put(std::string_view key, std::string_view value);
     void erase(std::string_view key);

@@ -26,13 +26,9 @@ bool KvMemory::write(std::span<const RowView> rows) {
     for (const auto& [key, value, fresh] : rows) {
         auto at = rows_.find(key);
         if (!undo_.contains(key)) undo_.emplace(key, at == rows_.end() ? std::nullopt : std::optional(at->second));
-        if (!value) {
-            if (at != rows_.end()) rows_.erase(at);
-        } else if (at == rows_.end()) {
-            rows_.emplace(key, *value);
-        } else {
-            at->second = *value;
-        }
+        if (value && at != rows_.end()) at->second = *value;
+        else if (value) rows_.emplace(key, *value);
+        else if (at != rows_.end()) rows_.erase(at);
     }
     return true;
 }

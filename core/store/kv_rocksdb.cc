@@ -218,15 +218,27 @@ bool KvRocksdb::compact(std::string_view from, std::string_view to) {
     return db_->CompactRange(options, &first, &end).ok();
 }
 
-class KvRocksdb::Prefetcher final : public Reader {
+namespace {
+
+// Looks rows up in RocksDB itself, and may wait for the disk.
+class DirectReader : public Reader {
 public:
-    explicit Prefetcher(rocksdb::DB& db) : db_(db) { prepareThread(); }
     std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
-        const rocksdb::Status s = db_.Get({}, key, &room);
+        const rocksdb::Status s = db_.Get(options_, key, &room);
         if (s.ok()) return room;
         if (!s.IsNotFound()) fail();
         return std::nullopt;
     }
+
+protected:
+    explicit DirectReader(rocksdb::DB& db) : db_(db) {}
+    rocksdb::DB& db_;
+    rocksdb::ReadOptions options_;
+};
+
+class Prefetcher final : public DirectReader {
+public:
+    explicit Prefetcher(rocksdb::DB& db) : DirectReader(db) { KvRocksdb::prepareThread(); }
     void walk(std::string_view from, std::string_view to, const Visit& visit) const override {
         rocksdb::ReadOptions options;
         const rocksdb::Slice end = to;
@@ -240,38 +252,27 @@ public:
 
 private:
     static constexpr u64 kMostSkipped = 4096; // it does not know the gaps that RocksdbScan jumps over
-    rocksdb::DB& db_;
 };
 
-std::unique_ptr<Reader> KvRocksdb::prefetcher() const { return std::make_unique<Prefetcher>(*db_); }
-
 // Reads through RocksDB's own snapshot.
-class KvRocksdb::Snapshot final : public Reader {
+class SnapshotReader final : public DirectReader {
 public:
-    Snapshot(rocksdb::DB& db, RocksdbScan& scan) : db_(db), scan_(scan), at_(db.GetSnapshot()) {}
-    ~Snapshot() override { db_.ReleaseSnapshot(at_); }
-    Snapshot(const Snapshot&) = delete;
-    std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
-        rocksdb::ReadOptions options;
-        options.snapshot = at_;
-        const rocksdb::Status s = db_.Get(options, key, &room);
-        if (s.ok()) return room;
-        if (!s.IsNotFound()) fail();
-        return std::nullopt;
-    }
+    SnapshotReader(rocksdb::DB& db, RocksdbScan& scan) : DirectReader(db), scan_(scan) { options_.snapshot = db.GetSnapshot(); }
+    ~SnapshotReader() override { db_.ReleaseSnapshot(options_.snapshot); }
+    SnapshotReader(const SnapshotReader&) = delete;
     void walk(std::string_view from, std::string_view to, const Visit& visit) const override {
-        rocksdb::ReadOptions options;
-        options.snapshot = at_;
+        rocksdb::ReadOptions options = options_;
         options.fill_cache = false;
         if (!scan_.scan(options, from, to, visit).ok()) fail();
     }
 
 private:
-    rocksdb::DB& db_;
     RocksdbScan& scan_;
-    const rocksdb::Snapshot* at_;
 };
 
-std::unique_ptr<Reader> KvRocksdb::snapshot() const { return std::make_unique<Snapshot>(*db_, *scan_); }
+} // namespace
+
+std::unique_ptr<Reader> KvRocksdb::prefetcher() const { return std::make_unique<Prefetcher>(*db_); }
+std::unique_ptr<Reader> KvRocksdb::snapshot() const { return std::make_unique<SnapshotReader>(*db_, *scan_); }
 
 } // namespace skua::store

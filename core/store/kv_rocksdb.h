@@ -61,8 +61,6 @@ public:
 
 private:
     struct Database;
-    class Snapshot;
-    class Prefetcher;
     rocksdb::ReadOptions readOptions() const;
     void noteFailure(const rocksdb::Status& status) const;
     KvRocksdb(std::shared_ptr<Database> database, RocksdbScan scan);

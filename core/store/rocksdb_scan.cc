@@ -12,8 +12,6 @@ namespace skua::store {
 namespace {
 constexpr u64 kLongGap = 64; // tombstones in a row; the iterator then stops, and says where
 
-std::string_view view(const rocksdb::Slice& s) { return {s.data(), s.size()}; }
-
 u64 stateOf(rocksdb::Iterator& it) {
     std::string text;
     CHECK(it.GetProperty("rocksdb.iterator.super-version-number", &text).ok());
@@ -99,11 +97,11 @@ rocksdb::Status RocksdbScan::walk(rocksdb::ReadOptions options, std::string_view
     };
     while (to.empty() || target < to) {
         const auto next = std::ranges::upper_bound(*starts, target);
-        for (it->Seek(target); it->Valid() && (next == starts->end() || view(it->key()) < *next); it->Next()) {
+        for (it->Seek(target); it->Valid() && (next == starts->end() || it->key().ToStringView() < *next); it->Next()) {
             if (missed()) break;
-            endGap(view(it->key()));
-            gap.assign(view(it->key())).push_back('\0');
-            if (!visit(view(it->key()), view(it->value()))) return rocksdb::Status::OK();
+            endGap(it->key().ToStringView());
+            gap.assign(it->key().ToStringView()).push_back('\0');
+            if (!visit(it->key().ToStringView(), it->value().ToStringView())) return rocksdb::Status::OK();
         }
         if (missed()) return rocksdb::Status::Incomplete();
         if (jumps && it->status().IsIncomplete()) {

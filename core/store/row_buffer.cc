@@ -44,7 +44,7 @@ void RowBuffer::turnOver() const {
 }
 
 void RowBuffer::walk(std::string_view from, std::string_view to, const Visit& visit) const {
-    if (gathered_.size() > kFewForWalks && walks_ == 0) (void)handDown();
+    if (gathered_.size() > kFewForWalks && walks_ == 0) (void)settle();
     Batch mine; // a copy: the visitor may read, and so move what is remembered
     for (const u32 at : gathered_) {
         const RowView row = now_.rows[at];
@@ -97,9 +97,7 @@ bool RowBuffer::endCachedOnly() {
     return missed;
 }
 
-bool RowBuffer::settle() { return handDown(); }
-
-bool RowBuffer::handDown() const {
+bool RowBuffer::settle() const {
     if (gathered_.empty()) return true;
     // Sorted, RocksDB finds the place of each near that of the last one.
     std::vector<RowView> rows;
@@ -119,29 +117,19 @@ bool RowBuffer::handDown() const {
 }
 
 // What is below, and over it what has not gone down.
-class GatheredSnapshot final : public Reader {
+class GatheredSnapshot final : public Transaction {
 public:
-    GatheredSnapshot(std::unique_ptr<Reader> below, Batch gathered) : below_(std::move(below)), gathered_(std::move(gathered)) {}
-    std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
-        if (const auto row = gathered_.find(key)) return row->value;
-        return below_->find(key, room);
-    }
-    void walk(std::string_view from, std::string_view to, const Visit& visit) const override {
-        walkOver(*below_, gathered_, from, to, visit);
-    }
-    bool failed() const override { return below_->failed(); }
-    void fail() const override { below_->fail(); }
+    explicit GatheredSnapshot(std::unique_ptr<Reader> below) : Transaction(*below), below_(std::move(below)) {}
 
 private:
     std::unique_ptr<Reader> below_;
-    Batch gathered_;
 };
 
 std::unique_ptr<Reader> RowBuffer::snapshot() const {
-    if (walks_ == 0 && handDown()) return below_.snapshot();
-    Batch mine;
-    for (const u32 at : gathered_) mine.append(now_.rows[at].key, now_.rows[at].value);
-    return std::make_unique<GatheredSnapshot>(below_.snapshot(), std::move(mine));
+    if (walks_ == 0 && settle()) return below_.snapshot();
+    auto all = std::make_unique<GatheredSnapshot>(below_.snapshot());
+    for (const u32 at : gathered_) all->writes().append(now_.rows[at].key, now_.rows[at].value);
+    return all;
 }
 
 } // namespace skua::store

@@ -33,7 +33,7 @@ public:
     bool full() const override { return below_.full(); }
     bool refusedForRoom() const override { return refusedForRoom_; }
     // False: below refused. It stays gathered, is seen as before, and may be settled later.
-    bool settle();
+    bool settle() const;
     bool settled() const { return gathered_.empty(); }
     bool wantsSettling() const { return gathered_.size() >= kEnough || gatheredBytes_ >= kEnoughBytes; }
     bool flush() override { return settle() && below_.flush(); }
@@ -60,7 +60,6 @@ private:
         u32 add(std::string_view key, std::optional<std::string_view> value, Mark mark);
     };
     static bool isGathered(Mark m) { return m == Mark::kGathered || m == Mark::kNew; }
-    bool handDown() const;
     void turnOver() const;
 
     Kv& below_;
