@@ -11,15 +11,6 @@ namespace {
 constexpr std::size_t kTableBytes = 32;   // of ISA-L, per coefficient
 constexpr std::size_t kDecodeTables = 64; // kept per scheme
 
-u64 lowest(u64 mask, u32 count) {
-    u64 out = 0;
-    for (u32 i = 0; i < count; i++) {
-        out |= mask & -mask;
-        mask &= mask - 1;
-    }
-    return out;
-}
-
 // In ISA-L's field. Its own gf_mul() cannot be called, because the linker would take OpenSSL's function of that name.
 u8 product(u8 a, u8 b) {
     u8 sum = 0;
@@ -66,12 +57,15 @@ bool Erasure::decode(u64 have, u64 want, u8* const* cells, std::size_t bytes) co
     want &= all & ~have;
     if (want == 0) return true;
     if (std::popcount(have) < static_cast<int>(data_)) return false;
-    const u64 sources = lowest(have, data_); // data cells first: the fewest coefficients to invert
+    u64 sources = 0; // data cells first: the fewest coefficients to invert
     std::array<u8*, kMaxData> from{};
     std::array<u8*, kMaxData + kMaxParity> to{};
     u32 n = 0, m = 0;
     for (u32 i = 0; i < this->cells(); i++) {
-        if (sources >> i & 1) from[n++] = cells[i];
+        if (have >> i & 1 && n < data_) {
+            sources |= u64{1} << i;
+            from[n++] = cells[i];
+        }
         if (want >> i & 1) to[m++] = cells[i];
     }
     if (data_ == 1) {
@@ -94,27 +88,21 @@ std::shared_ptr<const Erasure::Tables> Erasure::tablesFor(u64 sources, u64 want)
             }
     }
     // The rows of the sources, inverted, make the data from the sources; a wanted cell is its own row times that.
-    std::vector<u8> rows(static_cast<std::size_t>(data_) * data_), inverse(rows.size());
-    u32 r = 0;
+    const auto row = [&](u32 cell) { return matrix_.data() + static_cast<std::size_t>(cell) * data_; };
+    std::vector<u8> rows, inverse(static_cast<std::size_t>(data_) * data_);
     for (u32 i = 0; i < cells(); i++)
-        if (sources >> i & 1)
-            std::memcpy(rows.data() + static_cast<std::size_t>(r++) * data_, matrix_.data() + static_cast<std::size_t>(i) * data_,
-                        data_);
+        if (sources >> i & 1) rows.insert(rows.end(), row(i), row(i) + data_);
     CHECK(gf_invert_matrix(rows.data(), inverse.data(), static_cast<int>(data_)) == 0); // Cauchy: every choice of rows is regular
     std::vector<u8> coefficients;
     for (u32 i = 0; i < cells(); i++) {
         if (!(want >> i & 1)) continue;
-        const u8* row = matrix_.data() + static_cast<std::size_t>(i) * data_;
         for (u32 c = 0; c < data_; c++) {
             u8 sum = 0;
-            for (u32 k = 0; k < data_; k++) sum ^= product(row[k], inverse[static_cast<std::size_t>(k) * data_ + c]);
+            for (u32 k = 0; k < data_; k++) sum ^= product(row(i)[k], inverse[static_cast<std::size_t>(k) * data_ + c]);
             coefficients.push_back(sum);
         }
     }
-    auto made = std::make_shared<Tables>();
-    made->sources = sources;
-    made->want = want;
-    made->bytes.resize(kTableBytes * coefficients.size());
+    auto made = std::make_shared<Tables>(Tables{sources, want, std::vector<u8>(kTableBytes * coefficients.size())});
     ec_init_tables(static_cast<int>(data_), std::popcount(want), coefficients.data(), made->bytes.data());
     const std::lock_guard hold(lock_);
     decodeTables_.push_front(made);

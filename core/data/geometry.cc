@@ -14,11 +14,7 @@ constexpr u64 roundUp(u64 n) { return (n + kPage - 1) / kPage * kPage; }
 // Bytes of the file in a full stripe.
 constexpr u64 full(const Geometry& g) { return static_cast<u64>(g.data) * g.cell; }
 constexpr u32 lastCell(const Geometry& g, u64 rest) { return static_cast<u32>(roundUp((rest + g.data - 1) / g.data)); }
-
-u64 blockBytes(const Geometry& g, u64 length) {
-    const u64 rest = length % full(g);
-    return length / full(g) * g.cell + (rest ? lastCell(g, rest) : 0);
-}
+constexpr u64 blockBytes(const Geometry& g, u64 length) { return length / full(g) * g.cell + lastCell(g, length % full(g)); }
 
 u32 cellOf(const Policy& p) {
     const u32 cell = p.cell ? p.cell : kDefaultCell;
@@ -80,15 +76,12 @@ CellBytes cellBytes(const Geometry& g, const Stripe& s, u32 block) {
 
 Geometry choose(const Policy& resolved, u64 length) {
     CHECK(length >= 1 && length <= kMaxSpan);
-    const u32 cell = cellOf(resolved);
-    const SchemeStep* last = nullptr;
+    Geometry g{1, 0, cellOf(resolved)};
     for (const SchemeStep& s : resolved.scheme) {
         if (!usable(s)) continue;
-        last = &s;
-        const Geometry g{s.data, s.parity, cell};
+        g = {s.data, s.parity, g.cell};
         if (length <= s.up_to && valid(g, length)) return g;
     }
-    const Geometry g = last ? Geometry{last->data, last->parity, cell} : Geometry{1, 0, cell};
     CHECK(valid(g, length)); // length is at most maxSpan(resolved)
     return g;
 }

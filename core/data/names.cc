@@ -6,8 +6,7 @@ Result<> checkName(std::string_view name) {
     if (name.size() > kMaxName) return Error(Code::NameTooLong, "a name has at most 255 bytes");
     if (name.empty()) return Error(Code::Invalid, "a name is empty");
     if (name == "." || name == "..") return Error(Code::Invalid, "a name is . or ..");
-    for (char c : name)
-        if (c == '/' || c == '\0') return Error(Code::Invalid, "a name has a / or a NUL in it");
+    if (name.contains('/') || name.contains('\0')) return Error(Code::Invalid, "a name has a / or a NUL in it");
     return Ok{};
 }
 

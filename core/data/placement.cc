@@ -178,17 +178,13 @@ u64 roomPerBlock(std::vector<u64> free, u32 width, u32 least) {
     std::ranges::sort(free, std::greater<>());
     const u64 narrow = free.size() < least ? 0 : free[least - 1];
     // The largest x with sum of min(free, x) >= width * x: the k largest give x each, and the rest all they have.
-    u64 rest = 0, wide = 0;
-    for (const u64 f : free) rest += f;
+    u64 rest = std::accumulate(free.begin(), free.end(), u64{0});
     for (u32 k = 0; k < width && k < free.size(); k++) {
         const u64 x = rest / (width - k);
-        if (free[k] <= x) {
-            wide = x;
-            break;
-        }
+        if (free[k] <= x) return std::max(x, narrow);
         rest -= free[k];
     }
-    return std::max(wide, narrow);
+    return narrow;
 }
 
 } // namespace skua

@@ -5,18 +5,7 @@
 namespace skua {
 namespace {
 
-// What a receipt's mac covers. The first byte keeps it apart from anything else under the same key.
-std::string covered(const Receipt& r) {
-    std::string bytes = "R";
-    wire::encode(r.service, bytes);
-    wire::encode(r.incarnation, bytes);
-    wire::encode(r.id, bytes);
-    wire::encode(r.length, bytes);
-    wire::encode(r.sum, bytes);
-    if (r.fingerprint) wire::encode(*r.fingerprint, bytes);
-    return bytes;
-}
-
+// The first byte keeps each kind of mac apart from the others under the same key.
 template <class... Parts>
 Mac macOver(const MacKey& key, char kind, const Parts&... parts) {
     std::string bytes(1, kind);
@@ -24,13 +13,17 @@ Mac macOver(const MacKey& key, char kind, const Parts&... parts) {
     return macOf(key, bytes);
 }
 
+Mac macOfReceipt(const MacKey& key, const Receipt& r) {
+    if (r.fingerprint) return macOver(key, 'R', r.service, r.incarnation, r.id, r.length, r.sum, *r.fingerprint);
+    return macOver(key, 'R', r.service, r.incarnation, r.id, r.length, r.sum);
+}
+
 } // namespace
 
-void sealReceipt(const MacKey& service_key, Receipt& receipt) { receipt.mac = macOf(service_key, covered(receipt)); }
+void sealReceipt(const MacKey& service_key, Receipt& receipt) { receipt.mac = macOfReceipt(service_key, receipt); }
 
 bool receiptHolds(const MacKey& service_key, const Receipt& receipt) {
-    const Mac right = macOf(service_key, covered(receipt));
-    return equalConstantTime(right, receipt.mac);
+    return equalConstantTime(macOfReceipt(service_key, receipt), receipt.mac);
 }
 
 ReadKey readKeyOf(const MacKey& read_key_key, ContentId content, InodeId volume) {
@@ -38,8 +31,7 @@ ReadKey readKeyOf(const MacKey& read_key_key, ContentId content, InodeId volume)
 }
 
 bool readKeyHolds(const MacKey& read_key_key, ContentId content, const ReadKey& key, InodeId volume) {
-    const ReadKey right = readKeyOf(read_key_key, content, volume);
-    return equalConstantTime(right, key);
+    return equalConstantTime(readKeyOf(read_key_key, content, volume), key);
 }
 
 Mac writeKeyOf(const MacKey& read_key_key, ShardId shard, ReservationId reservation) {

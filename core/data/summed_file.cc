@@ -1,6 +1,7 @@
 #include "core/data/summed_file.h"
 
 #include <fmt/format.h>
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -35,13 +36,8 @@ Result<std::string> readSummed(const std::string& path, std::string_view kind) {
         return Error(Code::Corrupt, fmt::format("{} is too large for a file of the kind \"{}\"", path, kind));
     std::ostringstream whole;
     whole << file.rdbuf();
-    std::string bytes = whole.str();
-    const std::size_t head = headOf(kind, {}).size();
-    if (bytes.size() >= head) {
-        const std::string found = bytes.substr(0, head);
-        bytes.erase(0, head);
-        if (found == headOf(kind, bytes)) return bytes;
-    }
+    const std::string_view all = whole.view(), bytes = all.substr(std::min(all.size(), headOf(kind, {}).size()));
+    if (all.starts_with(headOf(kind, bytes))) return std::string(bytes);
     return Error(Code::Corrupt, fmt::format("{} is damaged, or is no file of the kind \"{}\"", path, kind));
 }
 
