@@ -8,7 +8,6 @@
 #include <algorithm>
 #include <cstring>
 #include <string>
-#include "core/base/check.h"
 
 namespace skua {
 
@@ -60,31 +59,14 @@ bool equalConstantTime(std::span<const u8> a, std::span<const u8> b) {
     return a.size() == b.size() && CRYPTO_memcmp(a.data(), b.data(), a.size()) == 0;
 }
 
-void hkdf(std::span<const u8> salt, std::span<const u8> secret, std::string_view info, std::span<u8> out) {
-    CHECK(out.size() <= 255 * kDigest);
-    const auto text = [](const auto& bytes) {
-        return std::string_view(reinterpret_cast<const char*>(bytes.data()), bytes.size());
-    };
-    const auto pseudorandom = Hmac(salt).full(text(secret));
-    const Hmac expand{std::span<const u8>(pseudorandom)};
-    std::string previous;
-    for (u8 n = 1; !out.empty(); n++) {
-        std::string input = previous;
-        input += info;
-        input += static_cast<char>(n);
-        const auto block = expand.full(input);
-        previous = text(block);
-        const std::size_t take = std::min(out.size(), block.size());
-        std::copy_n(block.begin(), take, out.begin());
-        out = out.subspan(take);
-    }
+MacKey hkdf(std::span<const u8> salt, std::span<const u8> secret, std::string_view info) {
+    const MacKey pseudorandom = Hmac(salt).full({reinterpret_cast<const char*>(secret.data()), secret.size()});
+    return Hmac(pseudorandom).full(std::string(info) + '\1');
 }
 
 MacKey deriveKey(const MacKey& from, std::string_view purpose) {
     static constexpr std::string_view kSalt = "skua keys 1";
-    MacKey key;
-    hkdf({reinterpret_cast<const u8*>(kSalt.data()), kSalt.size()}, from, purpose, key);
-    return key;
+    return hkdf({reinterpret_cast<const u8*>(kSalt.data()), kSalt.size()}, from, purpose);
 }
 
 } // namespace skua

@@ -37,7 +37,7 @@ bool equalConstantTime(std::span<const u8> a, std::span<const u8> b);
 
 // HKDF: a key of its own for each `purpose`. Who has one learns nothing about `from` or another.
 MacKey deriveKey(const MacKey& from, std::string_view purpose);
-// HKDF whole, for its test vectors.
-void hkdf(std::span<const u8> salt, std::span<const u8> secret, std::string_view info, std::span<u8> out);
+// The first block of HKDF with any salt, for its test vectors.
+MacKey hkdf(std::span<const u8> salt, std::span<const u8> secret, std::string_view info);
 
 } // namespace skua

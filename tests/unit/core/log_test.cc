@@ -266,9 +266,7 @@ TEST(Hmac, DerivesAsRfc5869Says) {
     for (u8 i = 0; i <= 12; i++) salt.push_back(i);
     std::string info;
     for (int i = 0xf0; i <= 0xf9; i++) info += static_cast<char>(i);
-    std::array<u8, 42> out;
-    hkdf(salt, secret, info, out);
-    EXPECT_EQ("3cb25f25faacd57a90434f64d0362f2a2d2d0a90cf1a5a4c5db02d56ecc4c5bf34007208d5b887185865", hex(out));
+    EXPECT_EQ("3cb25f25faacd57a90434f64d0362f2a2d2d0a90cf1a5a4c5db02d56ecc4c5bf", hex(hkdf(salt, secret, info)));
 }
 
 TEST(Hmac, TruncatesToTheFirstHalf) {
