@@ -80,15 +80,14 @@ public:
 
 std::string usageOf(const CLI::App* app) {
     std::string text = "usage: " + pathOf(app);
-    bool options = false;
-    for (const CLI::Option* o : app->get_options()) options = options || (o->nonpositional() && o != app->get_help_ptr());
-    if (options) text += " [OPTIONS]";
+    const auto isOption = [&](const CLI::Option* o) { return o->nonpositional() && o != app->get_help_ptr(); };
+    if (std::ranges::any_of(app->get_options(), isOption)) text += " [OPTIONS]";
     for (const CLI::Option* o : app->get_options())
         if (o->nonpositional() && o->get_required()) text += " " + o->get_name(false, false) + " " + "VALUE";
     for (const CLI::Option* o : app->get_options())
         if (o->get_positional()) text += " " + shownPositional(o);
     if (!commandsOf(app).empty()) text += " COMMAND";
-    return text + "\n`" + pathOf(app) + " --help` explains everything\n";
+    return text + "\n`" + pathOf(app) + " --help` explains everything";
 }
 
 std::string unknownCommand(const CLI::App* app, const std::string& word) {
@@ -147,24 +146,23 @@ std::string commandProblem(const CLI::App* app, const std::vector<std::string>& 
     return "a command is missing; `" + pathOf(app) + " --help` lists them";
 }
 
+// The help shows a default that says something: not "", not an empty list.
+template <class T>
+CLI::Option* addOption(CLI::App* app, const std::string& name, T& to, const std::string& help) {
+    CLI::Option* const o = app->add_option(name, to, help)->transform(unmarked);
+    return std::is_arithmetic_v<T> || to != T{} ? o->capture_default_str() : o;
+}
+
 } // namespace
 
-struct Flags::Inner {
-    std::unique_ptr<CLI::App> owned; // the program's; empty for a subcommand
-    CLI::App* app = nullptr;
-    std::vector<std::unique_ptr<Flags>> commands;
-    std::string examples, notes;
-};
-
-Flags::Flags(std::unique_ptr<Inner> inner) : inner_(std::move(inner)) {}
+Flags::Flags(CLI::App* command) : app_(command) {}
 Flags::~Flags() = default;
 
-Flags::Flags(const std::string& program, const std::string& description) : inner_(std::make_unique<Inner>()) {
-    inner_->owned = std::make_unique<CLI::App>(description, program);
-    inner_->app = inner_->owned.get();
-    inner_->app->formatter(std::make_shared<Formatter>()); // commands take it over
-    inner_->app->set_version_flag("--version", program + ": " + versionText(), "Print release, protocol and format");
-    inner_->app->set_help_flag("-h,--help", "Print this help");
+Flags::Flags(const std::string& program, const std::string& description)
+    : owned_(std::make_unique<CLI::App>(description, program)), app_(owned_.get()) {
+    app_->formatter(std::make_shared<Formatter>()); // commands take it over
+    app_->set_version_flag("--version", program + ": " + versionText(), "Print release, protocol and format");
+    app_->set_help_flag("-h,--help", "Print this help");
 }
 
 void Flags::common(Common& to) {
@@ -178,103 +176,87 @@ void Flags::common(Common& to) {
     option("--log", to.log_file, "Log file, rotated at 5 x 16 MiB (default: stderr)");
 }
 
-// The help shows a default that says something: not "", not an empty list.
-#define SKUA_ADD(show)                                 \
-    auto* o = inner_->app->add_option(name, to, help); \
-    o->transform(unmarked);                            \
-    if (show) o->capture_default_str()
-void Flags::option(const std::string& name, std::string& to, const std::string& help) { SKUA_ADD(!to.empty()); }
+void Flags::option(const std::string& name, std::string& to, const std::string& help) { addOption(app_, name, to, help); }
 void Flags::option(const std::string& name, u64& to, const std::string& help) {
-    SKUA_ADD(true);
-    o->transform(readBy([](const std::string& text) { return parseCount(text); }));
+    addOption(app_, name, to, help)->transform(readBy([](const std::string& text) { return parseCount(text); }));
 }
 void Flags::option(const std::string& name, u32& to, const std::string& help) {
-    SKUA_ADD(true);
-    o->transform(readBy([](const std::string& text) { return parseCount(text, 0, ~u32{0}); }));
+    addOption(app_, name, to, help)->transform(readBy([](const std::string& text) { return parseCount(text, 0, ~u32{0}); }));
 }
 void Flags::option(const std::string& name, i64& to, const std::string& help) {
-    SKUA_ADD(true);
-    o->transform(readBy(signedCount));
+    addOption(app_, name, to, help)->transform(readBy(signedCount));
 }
 void Flags::option(const std::string& name, u64& to, const Unit& unit, const std::string& help) {
-    SKUA_ADD(true);
-    o->type_name(typeName(unit))->transform(readBy([unit](const std::string& text) { return parseWhole(text, unit); }));
+    const auto parse = [unit](const std::string& text) { return parseWhole(text, unit); };
+    addOption(app_, name, to, help)->type_name(typeName(unit))->transform(readBy(parse));
 }
 void Flags::option(const std::string& name, double& to, const std::string& help) {
-    SKUA_ADD(true);
-    o->type_name(typeName(kInSeconds))->transform(readBy(parseSeconds));
+    addOption(app_, name, to, help)->type_name(typeName(kInSeconds))->transform(readBy(parseSeconds));
 }
 void Flags::option(const std::string& name, std::vector<std::string>& to, const std::string& help) {
-    SKUA_ADD(!to.empty());
-    o->delimiter(',')->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)->allow_extra_args(false);
+    addOption(app_, name, to, help)->delimiter(',')->expected(1)->take_all()->allow_extra_args(false);
 }
 void Flags::repeated(const std::string& name, std::vector<std::string>& to, const std::string& help) {
-    SKUA_ADD(!to.empty());
-    o->expected(1)->multi_option_policy(CLI::MultiOptionPolicy::TakeAll)->allow_extra_args(false);
+    addOption(app_, name, to, help)->expected(1)->take_all()->allow_extra_args(false);
 }
-#undef SKUA_ADD
 void Flags::flag(const std::string& name, bool& to, const std::string& help) {
-    inner_->app->add_flag(name, to, help)->transform(readBy(parseSwitch));
+    app_->add_flag(name, to, help)->transform(readBy(parseSwitch));
 }
 void Flags::positional(const std::string& name, std::string& to, const std::string& help, bool required) {
-    inner_->app->add_option(name, to, help)->required(required)->transform(unmarked);
+    app_->add_option(name, to, help)->required(required)->transform(unmarked);
 }
 void Flags::positional(const std::string& name, std::vector<std::string>& to, const std::string& help, bool required) {
-    inner_->app->add_option(name, to, help)->required(required)->transform(unmarked);
+    app_->add_option(name, to, help)->required(required)->transform(unmarked);
 }
 
-void Flags::require(const std::string& name) { inner_->app->get_option(name)->required(); }
+void Flags::require(const std::string& name) { app_->get_option(name)->required(); }
 
 void Flags::example(const std::string& text) {
-    inner_->examples += (inner_->examples.empty() ? "" : "\n  ") + text;
+    examples_ += (examples_.empty() ? "" : "\n  ") + text;
     showFooter();
 }
 void Flags::note(const std::string& text) {
-    inner_->notes = text;
+    notes_ = text;
     showFooter();
 }
 void Flags::showFooter() {
-    std::string text = inner_->notes;
-    if (!inner_->examples.empty()) text += (text.empty() ? "" : "\n\n") + ("Example:\n  " + inner_->examples);
-    inner_->app->footer(text);
+    std::string text = notes_;
+    if (!examples_.empty()) text += (text.empty() ? "" : "\n\n") + ("Example:\n  " + examples_);
+    app_->footer(text);
 }
 
 Flags& Flags::command(const std::string& name, const std::string& help) {
-    auto inner = std::make_unique<Inner>();
-    inner->app = inner_->app->add_subcommand(name, help);
-    inner_->commands.emplace_back(new Flags(std::move(inner)));
-    return *inner_->commands.back();
+    return *commands_.emplace_back(new Flags(app_->add_subcommand(name, help)));
 }
 
-void Flags::requireCommand() { inner_->app->require_subcommand(1); }
-bool Flags::chosen() const { return inner_->app->parsed(); }
-bool Flags::given(const std::string& name) const { return inner_->app->count(name) > 0; }
+void Flags::requireCommand() { app_->require_subcommand(1); }
+bool Flags::chosen() const { return app_->parsed(); }
+bool Flags::given(const std::string& name) const { return app_->count(name) > 0; }
 
 std::vector<FlagInfo> Flags::describe() const {
     std::vector<FlagInfo> all;
-    for (const CLI::Option* o : static_cast<const CLI::App*>(inner_->app)->get_options()) {
-        if (o == inner_->app->get_help_ptr()) continue;
-        FlagInfo one;
-        one.positional = o->nonpositional() ? false : o->get_positional();
-        one.name = o->get_name(one.positional, true);
-        one.help = o->get_description();
-        one.fallback = o->get_default_str();
-        one.takes_value = o->get_items_expected_max() > 0;
-        one.required = o->get_required();
-        one.many = o->get_items_expected_max() > 1;
-        all.push_back(std::move(one));
+    for (const CLI::Option* o : static_cast<const CLI::App*>(app_)->get_options()) {
+        if (o == app_->get_help_ptr()) continue;
+        const bool positional = o->get_positional() && !o->nonpositional();
+        all.push_back({.name = o->get_name(positional, true),
+                       .help = o->get_description(),
+                       .fallback = o->get_default_str(),
+                       .positional = positional,
+                       .takes_value = o->get_items_expected_max() > 0,
+                       .required = o->get_required(),
+                       .many = o->get_items_expected_max() > 1});
     }
     return all;
 }
 
 ManPage Flags::page() const {
     ManPage page;
-    page.title = page.command = pathOf(inner_->app);
-    page.help = inner_->app->get_description();
+    page.title = page.command = pathOf(app_);
+    page.help = app_->get_description();
     page.flags = describe();
-    page.notes = inner_->notes;
-    page.example = inner_->examples;
-    for (const auto& c : inner_->commands) page.commands.push_back(c->page());
+    page.notes = notes_;
+    page.example = examples_;
+    for (const auto& c : commands_) page.commands.push_back(c->page());
     return page;
 }
 
@@ -287,27 +269,26 @@ void Flags::parse(int argc, char** argv) {
         std::fputs(manText(page).c_str(), stdout);
         std::exit(std::fflush(stdout) == 0 ? 0 : 1);
     }
-    const CLI::App* at = inner_->app;
-    std::string wrong = commandProblem(at, std::vector<std::string>(argv + 1, argv + argc));
+    const std::vector<std::string> words(argv + 1, argv + argc);
+    std::string wrong = commandProblem(app_, words);
     if (wrong.empty()) {
         try {
-            inner_->app->parse(allMarked(std::vector<std::string>(argv + 1, argv + argc)));
+            app_->parse(allMarked(words));
             return;
         } catch (const CLI::ParseError& e) {
-            if (e.get_exit_code() == 0) std::exit(inner_->app->exit(e)); // prints help or version
-            wrong = messageOf(at, e) + "\n" + usageOf(deepest(at));
-            wrong.pop_back();
+            if (e.get_exit_code() == 0) std::exit(app_->exit(e)); // prints help or version
+            wrong = messageOf(app_, e) + "\n" + usageOf(deepest(app_));
         }
     }
-    std::fprintf(stderr, "%s: %s\n", inner_->app->get_name().c_str(), wrong.c_str());
+    std::fprintf(stderr, "%s: %s\n", app_->get_name().c_str(), wrong.c_str());
     std::exit(2);
 }
 
 Result<> Flags::tryParse(std::vector<std::string> arguments) {
-    if (const std::string wrong = commandProblem(inner_->app, arguments); !wrong.empty()) return Error(Code::Invalid, wrong);
+    if (const std::string wrong = commandProblem(app_, arguments); !wrong.empty()) return Error(Code::Invalid, wrong);
     try {
-        inner_->app->parse(allMarked(std::move(arguments)));
-    } catch (const CLI::ParseError& e) { return Error(Code::Invalid, messageOf(inner_->app, e)); }
+        app_->parse(allMarked(std::move(arguments)));
+    } catch (const CLI::ParseError& e) { return Error(Code::Invalid, messageOf(app_, e)); }
     return Ok{};
 }
 

@@ -17,6 +17,10 @@
 #include "core/base/result.h"
 #include "core/base/values.h"
 
+namespace CLI {
+class App;
+}
+
 namespace skua {
 
 // The flags that every daemon has.
@@ -76,9 +80,12 @@ public:
 private:
     void showFooter();
     ManPage page() const;
-    struct Inner;
-    explicit Flags(std::unique_ptr<Inner> inner);
-    std::unique_ptr<Inner> inner_;
+    explicit Flags(CLI::App* command);
+
+    std::unique_ptr<CLI::App> owned_; // the program's; empty for a subcommand
+    CLI::App* const app_;
+    std::vector<std::unique_ptr<Flags>> commands_;
+    std::string examples_, notes_;
 };
 
 // The limit of open files becomes the hard one. False: it could not be raised.
