@@ -207,10 +207,9 @@ std::string Config::path(const std::string& key) const {
     if (value.empty() || value[0] == '/') return value;
     if (key == "key" && hasOwnKey() && value == stored(key)) return file_;
     if (value.starts_with("~/")) return homeFolder() + value.substr(1);
-    const auto it = values_.find(key);
     const auto slash = file_.rfind('/');
     // What the environment says is relative to where we are, as everywhere.
-    if (it == values_.end() || it->second != value || slash == file_.npos) return value;
+    if (stored(key) != value || slash == file_.npos) return value;
     return file_.substr(0, slash + 1) + value;
 }
 

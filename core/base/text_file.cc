@@ -7,20 +7,10 @@ namespace skua {
 namespace {
 
 void putUtf8(std::string& out, u32 c) {
-    const auto put = [&](u32 byte) { out += static_cast<char>(byte); };
-    if (c < 0x80) return put(c);
-    if (c < 0x800) {
-        put(0xc0 | c >> 6);
-    } else {
-        if (c < 0x10000) {
-            put(0xe0 | c >> 12);
-        } else {
-            put(0xf0 | c >> 18);
-            put(0x80 | (c >> 12 & 63));
-        }
-        put(0x80 | (c >> 6 & 63));
-    }
-    put(0x80 | (c & 63));
+    constexpr u32 kLead[] = {0, 0xc0, 0xe0, 0xf0}; // by the number of bytes that follow
+    int more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+    out += static_cast<char>(kLead[more] | c >> 6 * more);
+    while (more-- > 0) out += static_cast<char>(0x80 | (c >> 6 * more & 63));
 }
 
 std::string fromUtf16(std::string_view bytes, bool big_endian) {
