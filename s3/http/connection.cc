@@ -56,10 +56,7 @@ Task<Outcome<std::size_t>> Connection::readChunks(std::span<u8> into) {
 }
 
 Task<Outcome<std::size_t>> Connection::read(std::span<u8> into) {
-    if (std::exchange(waits_, false)) {
-        const std::vector<std::string_view> go_on{"HTTP/1.1 100 Continue\r\n\r\n"};
-        CO_TRY_OK(co_await send(go_on));
-    }
+    if (std::exchange(waits_, false)) CO_TRY_OK(co_await sendText("HTTP/1.1 100 Continue\r\n\r\n"));
     if (request().chunked) co_return co_await readChunks(into);
     into = into.first(std::min<u64>(into.size(), unread_));
     std::size_t got = unparsed().copy(reinterpret_cast<char*>(into.data()), into.size());
@@ -108,8 +105,7 @@ Task<Outcome<>> Connection::respond(Response response, std::optional<u64> length
         head_ = std::move(text);
         co_return Ok{};
     }
-    const std::vector<std::string_view> all{text};
-    co_return co_await send(all);
+    co_return co_await sendText(text);
 }
 
 Task<Outcome<>> Connection::write(std::vector<Buffer> pieces) {
@@ -130,8 +126,7 @@ Task<Outcome<>> Connection::sendBlank() {
         Response response{200, {{"Content-Type", "application/xml"}, {"Transfer-Encoding", "chunked"}}};
         text = headOf(response) + asChunk(kXmlDeclaration);
     }
-    const std::vector<std::string_view> all{text};
-    co_return co_await send(all);
+    co_return co_await sendText(text);
 }
 
 } // namespace skua::s3

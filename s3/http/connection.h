@@ -44,6 +44,7 @@ private:
     Task<Outcome<std::size_t>> readChunks(std::span<u8> into);
     std::string headOf(Response& response);
     Task<Outcome<>> send(std::vector<std::string_view> pieces);
+    Task<Outcome<>> sendText(std::string_view text) { return send({text}); }
 
     Ring& ring_;
     Socket socket_;

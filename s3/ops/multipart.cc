@@ -16,10 +16,6 @@ Outcome<u32> countIn(const Pairs& query, const std::string& name, u32 usual, u32
     return static_cast<u32>(std::min<u64>(*count, most));
 }
 
-Task<Outcome<UploadInfo>> uploadWithParts(Call& call, u32 after, u32 most) {
-    return findUpload(call.tree, call.request.bucket, call.request.key, call.request.query.get("uploadId"), after, most);
-}
-
 void addOwners(const Call& call, Xml& xml) {
     xml.open("Initiator").add("ID", call.key_name).add("DisplayName", call.key_name).close();
     call.addOwner(xml);
@@ -83,7 +79,7 @@ Answer completeMultipartUpload(Call& call) {
     CO_TRY(const NewObject object, newObjectOf(request.bucket, request.key, request.headers));
     CO_TRY(auto document, co_await documentOf(call, "CompleteMultipartUpload", false));
     auto listed = partsIn(std::exchange(document, {}).value_or(Element{})); // A document takes many times its text.
-    CO_TRY(const UploadInfo upload, co_await uploadWithParts(call, 0, client::kMostParts));
+    CO_TRY(const UploadInfo upload, co_await findUpload(call.tree, call.request, 0, client::kMostParts));
     CO_TRY(const auto named, std::move(listed));
     CO_TRY(const Seal seal, co_await completeUpload(call.tree, upload, object, named, request.headers));
     Xml xml("CompleteMultipartUploadResult");
@@ -96,7 +92,7 @@ Answer completeMultipartUpload(Call& call) {
 }
 
 Answer abortMultipartUpload(Call& call) {
-    CO_TRY(const UploadInfo upload, co_await uploadWithParts(call, 0, 0));
+    CO_TRY(const UploadInfo upload, co_await findUpload(call.tree, call.request));
     CO_TRY_OK(co_await abortUpload(call.tree, upload.name));
     co_return Response{204};
 }
@@ -104,7 +100,7 @@ Answer abortMultipartUpload(Call& call) {
 Answer listParts(Call& call) {
     CO_TRY(const u32 after, countIn(call.request.query, "part-number-marker", 0, client::kMostParts));
     CO_TRY(const u32 most, countIn(call.request.query, "max-parts", kMostKeysInPage, kMostKeysInPage));
-    CO_TRY(const UploadInfo upload, co_await uploadWithParts(call, after, most));
+    CO_TRY(const UploadInfo upload, co_await findUpload(call.tree, call.request, after, most));
     if (upload.state == client::UploadState::kFinished) co_return noSuchUpload();
     Xml xml("ListPartsResult");
     xml.add("Bucket", upload.name.bucket).add("Key", upload.name.key).add("UploadId", idOf(upload.name));

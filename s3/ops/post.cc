@@ -118,10 +118,7 @@ Answer postObject(Call& call, FormDecoder& form) {
     if (!call.request.length) co_return Fault(Why::MissingContentLength, "A form needs Content-Length.");
     object.size = std::min(*call.request.length, std::max<u64>(sizes.most, 1));
     FormFile file(call, form, sizes, claimed);
-    Spool spool(call, file, std::nullopt);
-    const auto stored = co_await storeObject(call.tree, object, spool);
-    co_await file.settle();
-    CO_TRY_OK(stored);
+    CO_TRY_OK(co_await spoolObject(call, object, file, std::nullopt));
     co_return responseToForm(call, fields, file.seal());
 }
 

@@ -21,10 +21,6 @@ Response responseWith(const Seal& seal) {
     return response;
 }
 
-Task<Outcome<UploadInfo>> uploadOf(Call& call) {
-    return findUpload(call.tree, call.request.bucket, call.request.key, call.request.query.get("uploadId"), 0, 0);
-}
-
 // The bytes of another object.
 class Copy final : public SummedUpload {
 public:
@@ -119,7 +115,7 @@ Answer uploadPart(Call& call) {
     CO_TRY(const u32 number, partNumberOf(call.request));
     CO_TRY(const auto length, payload.begin(kLargestPart, partTooLarge()));
     if (!length) co_return noLength();
-    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
+    CO_TRY(const UploadInfo upload, co_await findUpload(call.tree, call.request));
     if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(payload.want(wanted->algorithm));
     Spool spool(call, payload, length);
     const Outcome<> stored = co_await storePart(call.tree, upload, number, *length, spool);
@@ -131,7 +127,7 @@ Answer uploadPart(Call& call) {
 Answer uploadPartCopy(Call& call) {
     CO_TRY(const u32 number, partNumberOf(call.request));
     CO_TRY(const Request source, sourceOf(call.request));
-    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
+    CO_TRY(const UploadInfo upload, co_await findUpload(call.tree, call.request));
     CO_TRY(Object from, co_await openSource(call, source));
     CO_TRY(const Range range, rangeToCopy(call.request, from.size()));
     if (range.length > kLargestPart) co_return partTooLarge();
@@ -154,10 +150,7 @@ Answer putObject(Call& call) {
     CO_TRY(const auto wanted, checksumAskedFor(call.request.headers));
     if (wanted) CO_TRY_OK(payload.want(wanted->algorithm));
     object.size = *length;
-    Spool spool(call, payload, length);
-    const Outcome<Attributes> stored = co_await storeObject(call.tree, object, spool);
-    co_await payload.settle();
-    CO_TRY_OK(stored);
+    CO_TRY_OK(co_await spoolObject(call, object, payload, length));
     co_return responseWith(payload.seal());
 }
 
@@ -190,11 +183,8 @@ Answer copyObject(Call& call) {
     CO_TRY_OK(co_await call.reserve(object.size));
     Copy copy(call, from, {0, object.size});
     if (const auto& wanted = checksum ? checksum : from.seal.checksum) CO_TRY_OK(copy.want(wanted->algorithm));
-    Spool spool(call, copy, object.size);
-    const Outcome<Attributes> made = co_await storeObject(call.tree, object, spool);
-    co_await copy.settle();
-    CO_TRY_OK(made);
-    co_return resultOfCopy(copy.seal(), made->mtime);
+    CO_TRY(const Attributes made, co_await spoolObject(call, object, copy, object.size));
+    co_return resultOfCopy(copy.seal(), made.mtime);
 }
 
 } // namespace skua::s3

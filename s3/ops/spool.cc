@@ -13,7 +13,7 @@ constexpr u64 kSlowNs = kSecond; // A sender that takes longer for a span gives 
 } // namespace
 
 Spool::~Spool() {
-    for (const Piece& piece : pieces_) call_.rooms.spool.give(piece.memory);
+    for (const Piece& piece : pieces_) call_.rooms.spool.give(piece.bytes.size());
     call_.rooms.writing.give(writing_);
     if (file_ >= 0) ::close(file_);
 }
@@ -47,9 +47,7 @@ Task<Outcome<>> Spool::onFile(bool writes, Buffer bytes, u64 offset) {
 
 Task<Outcome<>> Spool::keep(Buffer bytes) {
     Piece piece{bytes, bytes.size()};
-    if (call_.rooms.spool.tryTake(piece.size)) {
-        piece.memory = piece.size;
-    } else {
+    if (!call_.rooms.spool.tryTake(piece.size)) {
         piece = {Buffer(), bytes.size(), std::exchange(fileEnd_, fileEnd_ + bytes.size())};
         CO_TRY_OK(co_await onFile(true, bytes, piece.offset));
     }
@@ -62,7 +60,7 @@ Task<Outcome<Buffer>> Spool::takeOut() {
     const Piece piece = pieces_.front();
     pieces_.pop_front();
     if (pieces_.empty()) fileEnd_ = 0;
-    call_.rooms.spool.give(piece.memory);
+    call_.rooms.spool.give(piece.bytes.size());
     if (!piece.bytes.empty()) co_return piece.bytes;
     const Buffer bytes = Buffer::allocate(piece.size);
     CO_TRY_OK(co_await onFile(false, bytes, piece.offset));
@@ -118,6 +116,13 @@ Task<Outcome<Buffer>> Spool::next() {
     due_ -= bytes.size();
     gathered_ -= bytes.size();
     co_return bytes;
+}
+
+Task<Outcome<Attributes>> spoolObject(Call& call, const NewObject& object, SummedUpload& from, std::optional<u64> size) {
+    Spool spool(call, from, size);
+    const Outcome<Attributes> stored = co_await storeObject(call.tree, object, spool);
+    co_await from.settle();
+    co_return stored;
 }
 
 } // namespace skua::s3

@@ -5,7 +5,7 @@
 #pragma once
 
 #include <deque>
-#include "s3/ops/call.h"
+#include "s3/ops/payload.h"
 
 namespace skua::s3 {
 
@@ -21,9 +21,8 @@ public:
 
 private:
     struct Piece {
-        Buffer bytes; // empty: they are in the file
+        Buffer bytes; // They count against the spool's room. Empty: they are in the file.
         u64 size = 0, offset = 0;
-        u64 memory = 0; // of the spool's room
     };
     Task<Outcome<>> nextSpan();
     Task<> gather(Outcome<>& outcome, Event& done);
@@ -44,5 +43,8 @@ private:
     int file_ = -1;
     bool ended_ = false;
 };
+
+// Stores the object through a spool. Afterwards, also after a failure, `from` has settled. `size` is none if it is not known.
+Task<Outcome<Attributes>> spoolObject(Call& call, const NewObject& object, SummedUpload& from, std::optional<u64> size);
 
 } // namespace skua::s3

@@ -98,14 +98,7 @@ Outcome<Signature> Signature::of(Request& request, u64 now) {
     if (header + url + version2 > 1) return Fault(Why::InvalidArgument, "A request can have only one signature.");
     if (!header && !url && !version2)
         return Fault(Why::AccessDenied, "The request is not signed, and there is no anonymous access.");
-    if (version2) {
-        Request whole = request;
-        TRY_OK(takeHeadersFromQuery(whole));
-        whole.query = request.query;
-        TRY(Signature signature, ofVersion2(whole, now));
-        TRY_OK(takeHeadersFromQuery(request));
-        return signature;
-    }
+    if (version2) return ofVersion2(request, now);
     TRY(Signature signature, header ? inHeader(request, now) : inUrl(request, now));
     // The SDK for JavaScript signs a URL before there is a body, and so gives every URL the checksum of no bytes.
     std::erase(request.query, Pairs::value_type("x-amz-checksum-crc32", "AAAAAA=="));
@@ -163,23 +156,24 @@ Outcome<Signature> Signature::inUrl(const Request& request, u64 now) {
     return signature;
 }
 
-Outcome<Signature> Signature::ofVersion2(const Request& request, u64 now) {
-    const std::string expires = request.query.get("Expires");
+Outcome<Signature> Signature::ofVersion2(Request& request, u64 now) {
+    Pairs query = request.query; // with the signature's own parameters
+    TRY_OK(takeHeadersFromQuery(request));
+    const std::string expires = query.get("Expires");
     if (fromDigits(expires).value_or(0) <= now) return expiredUrl();
     std::string text = fmt::format("{}\n{}\n{}\n{}\n", request.method, request.headers.get("content-md5"),
                                    request.headers.get("content-type"), expires);
     for (const auto& [name, value] : joinedHeaders(request.headers))
         if (name.starts_with("x-amz-")) text += name + ":" + value + "\n";
     text += (request.by_host ? "/" + request.bucket : "") + request.raw_path;
-    Pairs query = request.query;
+    Signature signature;
+    signature.keyId_ = query.get("AWSAccessKeyId");
+    signature.given_ = query.get("Signature");
     std::ranges::sort(query);
     std::string parameters;
     for (const auto& [name, value] : query)
         if (kSubresources.contains(name) || name.starts_with("response-"))
             parameters += (parameters.empty() ? "?" : "&") + name + (value.empty() ? "" : "=" + value);
-    Signature signature;
-    signature.keyId_ = request.query.get("AWSAccessKeyId");
-    signature.given_ = request.query.get("Signature");
     signature.texts_.push_back(text + parameters);
     if (request.key.empty()) signature.texts_.push_back(text + "/" + parameters);
     return signature;

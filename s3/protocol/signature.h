@@ -43,7 +43,7 @@ public:
 private:
     static Outcome<Signature> inHeader(const Request& request, u64 now);
     static Outcome<Signature> inUrl(const Request& request, u64 now);
-    static Outcome<Signature> ofVersion2(const Request& request, u64 now);
+    static Outcome<Signature> ofVersion2(Request& request, u64 now);
     Outcome<> takeScope(std::string_view credential, Why malformed);
     Outcome<> cover(const Request& request, std::string_view signed_headers, const std::string& payload);
     MacKey signingKey(const std::string& secret) const;

@@ -48,24 +48,19 @@ Task<Result<>> KeyFeed::ask() {
 }
 
 Task<> KeyFeed::run() {
-    while (!stopping_) {
+    while (!wake_.isSet()) {
         wanted_ = false;
         begun_++;
         const Result<> asked = co_await ask();
         ended_++;
         const std::string trouble = asked ? "" : "The gateway cannot follow the list of keys: " + asked.error().message() + ".";
-        if (std::exchange(trouble_, trouble) != trouble && !asked && !stopping_)
+        if (std::exchange(trouble_, trouble) != trouble && !asked && !wake_.isSet())
             log::warn("keys not followed why=\"{}\"", asked.error().message());
         co_await sleepFor(process_.ring(), kLeastPause);
-        if (wanted_ || stopping_) continue;
+        if (wanted_) continue;
         auto due = wake_.wait(process_.ring(), kAskEvery);
         (void)co_await due;
     }
-}
-
-void KeyFeed::stop() {
-    stopping_ = true;
-    wake_.set();
 }
 
 Task<> KeyFeed::refresh(Clock& clock) {

@@ -20,7 +20,7 @@ public:
     // `process` shows the cluster's key.
     explicit KeyFeed(client::Process& process);
     Task<> run(); // until stop()
-    void stop();
+    void stop() { wake_.set(); }
     const std::string& trouble() const { return trouble_; } // empty: the last request has worked
 
     // The rest is for any thread.
@@ -37,8 +37,7 @@ private:
     net::Keys keys_; // shares its state with those of the process
     net::Gate gate_;
     std::string trouble_ = "The gateway has not got the list of keys yet.";
-    bool stopping_ = false;
-    Event wake_;
+    Event wake_; // It stays set when the feed is stopping.
 
     std::atomic<u64> begun_ = 0, ended_ = 0; // requests for the list
     std::atomic<bool> wanted_ = false;

@@ -108,11 +108,11 @@ Task<Outcome<UploadName>> beginUpload(Tree& tree, NewObject object, std::optiona
     co_return Fault(Why::SlowDown, "Other clients keep removing the directories of this key.");
 }
 
-Task<Outcome<UploadInfo>> findUpload(Tree& tree, std::string bucket, std::string key, std::string id, u32 after, u32 most) {
-    const auto name = uploadNamed(bucket, key, id);
+Task<Outcome<UploadInfo>> findUpload(Tree& tree, const Request& request, u32 after, u32 most) {
+    const auto name = uploadNamed(request.bucket, request.key, request.query.get("uploadId"));
     Result<UploadInfo> upload = Code::NotFound;
-    if (name && pathOf(key) && checkBucketName(bucket)) upload = co_await tree.uploads.get(*name, after, most);
-    if (upload.code() == Code::NotFound) CO_TRY_OK(co_await tree.bucket(bucket));
+    if (name && pathOf(request.key) && checkBucketName(request.bucket)) upload = co_await tree.uploads.get(*name, after, most);
+    if (upload.code() == Code::NotFound) CO_TRY_OK(co_await tree.bucket(request.bucket));
     if (!upload) co_return faultOfUpload(upload.error());
     if (tree.owner().uid != 0 && tree.owner().uid != upload->uid)
         co_return Fault(Why::AccessDenied, "The upload is another user's.");

@@ -15,8 +15,8 @@ std::string idOf(const UploadName& name);
 std::optional<UploadName> uploadNamed(std::string bucket, std::string key, std::string_view id);
 
 Task<Outcome<UploadName>> beginUpload(Tree& tree, NewObject object, std::optional<Checksum> wanted);
-// With at most `most` parts after the number `after`. It may be finished.
-Task<Outcome<UploadInfo>> findUpload(Tree& tree, std::string bucket, std::string key, std::string id, u32 after, u32 most);
+// The upload that the request names, with at most `most` parts after the number `after`. It may be finished.
+Task<Outcome<UploadInfo>> findUpload(Tree& tree, const Request& request, u32 after = 0, u32 most = 0);
 Fault noSuchUpload();
 std::optional<Checksum> checksumWantedFor(const UploadInfo& upload);
 

@@ -1,6 +1,7 @@
 #include "s3/store/walk.h"
 
 #include "core/async/sync.h"
+#include "core/wire/key.h"
 #include "s3/protocol/text.h"
 #include "s3/store/objects.h"
 
@@ -13,10 +14,8 @@ constexpr u32 kLeastAsked = 16, kProbed = 16;
 
 // The least text that is greater than all that begin with `text`. No key has the byte 0xff.
 std::string beyond(std::string text) {
-    while (text.ends_with('\xff')) text.pop_back();
-    if (text.empty()) return "\xff";
-    text.back() = static_cast<char>(static_cast<u8>(text.back()) + 1);
-    return text;
+    std::string after = wire::afterPrefix(std::move(text));
+    return after.empty() ? "\xff" : after;
 }
 
 class Walk {
