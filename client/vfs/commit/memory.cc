@@ -38,17 +38,31 @@ Buffer counted(Buffer buffer, std::shared_ptr<u64> total) {
     return Buffer(std::shared_ptr<Share>(new Share{std::move(total), std::move(buffer)}), bytes.data(), bytes.size());
 }
 
-} // namespace
-
-struct Memory::Window {
-    ~Window() {
-        if (at) munmap(at, size);
-        if (fd >= 0) close(fd);
+// A new temporary file, which lives as long as its mapping.
+Result<Buffer> mapTemporaryFile(std::size_t size) {
+    const std::string folder = spillFolder();
+    int fd = open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        std::string name = folder + "/skua-fuse-XXXXXX";
+        fd = mkostemp(name.data(), O_CLOEXEC);
+        if (fd >= 0) unlink(name.c_str());
     }
-    int fd = -1;
-    u8* at = nullptr;
-    std::size_t size = 0, given = 0;
-};
+    // All of it now: a full disk must be an error here, not a SIGBUS later.
+    const int e = fd < 0 ? errno : posix_fallocate(fd, 0, static_cast<off_t>(size));
+    void* at = e ? MAP_FAILED : mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    const int error = e ? e : errno;
+    if (fd >= 0) close(fd);
+    if (at == MAP_FAILED) {
+        static log::OncePerSecond often;
+        if (often.allow())
+            log::warn("no room for unwritten bytes folder={} error={}{}", folder, std::strerror(error), often.skipped());
+        return client::pathError(Code::NoSpace,
+                                 folder + ": no space for changes that are not stored yet; set TMPDIR to a folder with space");
+    }
+    return Buffer(std::shared_ptr<void>(at, [size](void* mapping) { munmap(mapping, size); }), static_cast<u8*>(at), size);
+}
+
+} // namespace
 
 Memory::Memory(u64 limit) : limit_(limit), pool_(kPooled, kPooledKept) {}
 
@@ -59,34 +73,13 @@ Result<Buffer> Memory::allocate(std::size_t size) {
 
 Result<Buffer> Memory::spill(std::size_t size) {
     const std::size_t rounded = (size + 4095) / 4096 * 4096;
-    if (!window_ || window_->size - window_->given < rounded) {
-        window_.reset();
-        auto window = std::make_shared<Window>();
-        const std::string folder = spillFolder();
-        window->fd = open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-        if (window->fd < 0) {
-            std::string name = folder + "/skua-fuse-XXXXXX";
-            window->fd = mkostemp(name.data(), O_CLOEXEC);
-            if (window->fd >= 0) unlink(name.c_str());
-        }
-        window->size = std::max(kWindow, rounded);
-        // All of it now: a full disk must be an error here, not a SIGBUS later.
-        const int e = window->fd < 0 ? errno : posix_fallocate(window->fd, 0, static_cast<off_t>(window->size));
-        void* at = e ? MAP_FAILED : mmap(nullptr, window->size, PROT_READ | PROT_WRITE, MAP_SHARED, window->fd, 0);
-        if (at == MAP_FAILED) {
-            static log::OncePerSecond often;
-            if (often.allow())
-                log::warn("no room for unwritten bytes folder={} error={}{}", folder, std::strerror(e ? e : errno),
-                          often.skipped());
-            return client::pathError(
-                Code::NoSpace, folder + ": no space for changes that are not stored yet; set TMPDIR to a folder with space");
-        }
-        window->at = static_cast<u8*>(at);
-        window_ = std::move(window);
+    if (window_.size() < rounded) {
+        window_ = Buffer();
+        TRY(window_, mapTemporaryFile(std::max(kWindow, rounded)));
     }
-    u8* data = window_->at + window_->given;
-    window_->given += rounded;
-    return counted(Buffer(window_, data, size), spilled_);
+    Buffer bytes = window_.slice(0, size);
+    window_ = window_.slice(rounded, window_.size() - rounded);
+    return counted(std::move(bytes), spilled_);
 }
 
 } // namespace skua::vfs

@@ -23,14 +23,13 @@ public:
     u64 spilled() const { return *spilled_; }
 
 private:
-    struct Window; // 64 MiB of a temporary file
     Result<Buffer> spill(std::size_t size);
 
     const u64 limit_;
     const std::shared_ptr<u64> used_ = std::make_shared<u64>(); // Buffers may outlive this object.
     const std::shared_ptr<u64> spilled_ = std::make_shared<u64>();
     BufferPool pool_;
-    std::shared_ptr<Window> window_; // where the next bytes go
+    Buffer window_; // the unused rest of a temporary file
 };
 
 } // namespace skua::vfs
