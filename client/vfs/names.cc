@@ -210,9 +210,15 @@ Task<Result<>> Names::rename(Move move) {
 
 Task<Result<>> Names::sync(NodePtr dir) {
     co_await vfs_.closes.earlier();
-    auto done = co_await vfs_.commits.publishNames(dir->id);
+    Result<> first = Ok{};
+    for (const NodePtr& node : vfs_.nodes.pendingIn(dir->id)) {
+        if (!node->pending()) continue;
+        auto done = co_await vfs_.commits.publish(node);
+        if (!done && first) first = done;
+    }
+    auto settled = co_await vfs_.client.metadata.leases.settle(dir->id.shard());
     CO_TRY_OK(dir->errors.takeLoss());
-    co_return done;
+    co_return first ? settled : first;
 }
 
 NodePtr Names::made(InodeId dir, const std::string& name, const Attributes& attributes, bool has_acls) {
@@ -319,7 +325,6 @@ Task<Result<Attributes>> Names::makeEmpty(InodeId dir, std::string name, Inherit
 void Names::removed(const NodePtr& node) {
     vfs_.client.spaceWait.fileRemoved();
     if (node->attributes.nlink > 0) node->attributes.nlink--;
-    node->heardAt = 0;
     vfs_.attributes.changed(node);
     if (node->attributes.nlink > 0) return;
     vfs_.space.releaseIfRemoved(*node);

@@ -32,6 +32,17 @@ Task<Result<InodeId>> keepsLongest(client::Metadata& metadata, NodePtr node) {
     }
     co_return best.second;
 }
+
+// Attributes that go with a content.
+template <class Commit>
+void addDeferred(Node& node, Commit& request) {
+    const shard::SetAttr& d = node.deferred.request();
+    request.mode = d.mode;
+    request.uid = d.uid;
+    request.gid = d.gid;
+    request.atime = d.atime;
+    request.ctime = d.ctime;
+}
 } // namespace
 
 // Resolved; the cluster's default where the directory is not known, or gone.
@@ -61,7 +72,7 @@ Task<Result<>> Commits::prepareStream(NodePtr node) {
             vfs_.nodes.changeId(node, id.inode(InodeType::kFile));
         }
     }
-    content->stream() = std::make_shared<Stream>(vfs_.client, content->overlay(), std::move(policy), id, id.content());
+    content->beginStream(std::move(policy), id);
     co_return Ok{};
 }
 
@@ -92,7 +103,8 @@ Task<> Commits::writeBehind(NodePtr node) {
     if (once ? stream->durable() >= enough : vfs_.memory.used() > most / 4 * 3) {
         Locked locked = co_await lock(node);
         const u64 bytes = once ? ~0ull : most / 4;
-        (void)co_await content->evict(bytes);
+        const std::shared_ptr<Stream> current = content->stream();
+        if (current) co_await current->evict(bytes);
     }
     while (stream->feeding() && stream->waiting() > kUnsentMost) {
         auto waiting = stream->progress().wait();
@@ -165,19 +177,8 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
     co_return done;
 }
 
-Task<Result<>> Commits::publishNames(InodeId dir) {
-    Result<> first = Ok{};
-    for (const NodePtr& node : vfs_.nodes.pendingIn(dir)) {
-        if (!node->pending()) continue;
-        auto done = co_await publish(node);
-        if (!done && first) first = done;
-    }
-    auto settled = co_await vfs_.client.metadata.leases.settle(dir.shard());
-    co_return first ? settled : first;
-}
-
 // Sends the rest of a content without a base. Each time that it must begin anew counts as an attempt.
-Task<Result<Commits::Upload>> Commits::upload(NodePtr node, int& attempt) {
+Task<Result<shard::NewContent>> Commits::upload(NodePtr node, int& attempt) {
     const std::shared_ptr<Content> content = node->content;
     for (;; attempt++) {
         CO_TRY_OK(co_await prepareStream(node));
@@ -185,9 +186,7 @@ Task<Result<Commits::Upload>> Commits::upload(NodePtr node, int& attempt) {
         if (stream->lapsed() && beginAnew(node, Code::Expired, attempt)) continue;
         if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
         auto finished = co_await stream->finish(content->size());
-        if (beginAnew(node, finished.code(), attempt)) continue;
-        CO_TRY_OK(finished);
-        co_return Upload{std::move(*finished), stream->id().reservation()};
+        if (!beginAnew(node, finished.code(), attempt)) co_return std::move(finished);
     }
 }
 
@@ -196,8 +195,8 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     Result<> under_its_name = Ok{};
     for (int attempt = 0;; attempt++) {
-        CO_TRY(Upload made, co_await upload(node, attempt));
         shard::CommitFile request;
+        CO_TRY(request.content, co_await upload(node, attempt));
         request.dir = node->dir;
         request.name = node->name;
         request.reservation = node->draft.newId.reservation();
@@ -210,8 +209,7 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
         request.mtime = content->mtime().value_or(node->attributes.mtime);
         request.ctime = node->deferred.request().ctime;
         if (request.ctime != Wall{}) request.birth = node->attributes.birth;
-        const client::Sent sent = content->sentAsHere(made.content.content, {});
-        request.content = std::move(made.content);
+        const client::Sent sent = content->sentAsHere(request.content.content, {});
         request.xattrs = node->xattrs.all();
         auto reply = co_await vfs_.client.metadata.contents.commitFile(std::move(request));
         if (reply.code() == Code::OutcomeUnknown) content->unconfirmed(sent);
@@ -264,19 +262,6 @@ Task<Result<>> Commits::commitAttributes(NodePtr node) {
     co_return Ok{};
 }
 
-namespace {
-// Attributes that go with a content.
-template <class Commit>
-void addDeferred(Node& node, Commit& request) {
-    const shard::SetAttr& d = node.deferred.request();
-    request.mode = d.mode;
-    request.uid = d.uid;
-    request.gid = d.gid;
-    request.atime = d.atime;
-    request.ctime = d.ctime;
-}
-} // namespace
-
 // All of it is the servers' now.
 void Commits::committed(const NodePtr& node, const Attributes& now) {
     node->deferred = {};
@@ -289,9 +274,9 @@ void Commits::committed(const NodePtr& node, const Attributes& now) {
 // An earlier commit of the whole content, of which nobody heard, was applied.
 Task<Result<bool>> Commits::unconfirmedWasApplied(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
-    if (!content->anyUnconfirmedWhole()) co_return false;
+    if (content->unconfirmedWhole().none()) co_return false;
     CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.getAttr(node->id));
-    if (!content->isUnconfirmedWhole(now)) co_return false;
+    if (content->unconfirmedWhole().none() || now.content != content->unconfirmedWhole()) co_return false;
     content->resetStream(); // what was sent once more is in nobody's file
     committed(node, now);
     co_return true;
@@ -363,11 +348,10 @@ Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
     const std::shared_ptr<Content> content = node->content;
     for (int attempt = 0;; attempt++) {
         CO_TRY(const InodeId dir, co_await keepsLongest(vfs_.client.metadata, node));
-        CO_TRY(Upload made, co_await upload(node, attempt));
         shard::SetContent request;
-        request.content = std::move(made.content);
+        CO_TRY(request.content, co_await upload(node, attempt));
         request.inode = node->id;
-        request.reservation = made.reservation;
+        request.reservation = content->stream()->id().reservation();
         request.mtime = content->mtime();
         if (!unconditionally) {
             request.base = content->committed()->content;
@@ -510,10 +494,9 @@ Task<> Commits::renewHolds() {
             const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
             if (stream && (stream->lapsed() || stream->copies())) vfs_.start(writeBehind(node));
             if (stream && stream->checkDisks()) vfs_.start(feed(node->content, stream));
-            if (node && client::isAlias(node->id)) continue; // Its snapshot keeps it.
-            if (node) open[node->id.shard()].push_back(node);
-            if (!node || node->uses.handles() == 0 || node->oursAlone() || vfs_.clock.now().value < node->holdDue.value_or(0))
-                continue;
+            if (!node || client::isAlias(node->id)) continue; // A snapshot keeps its files.
+            open[node->id.shard()].push_back(node);
+            if (node->uses.handles() == 0 || node->oursAlone() || vfs_.clock.now().value < node->holdDue.value_or(0)) continue;
             std::vector<NodePtr>& of_shard = due[node->id.shard()];
             of_shard.push_back(node);
             if (of_shard.size() == kHeldAtOnce) vfs_.start(holdAll(std::exchange(of_shard, {})));

@@ -21,8 +21,6 @@ public:
     Task<Result<>> publish(NodePtr node); // after files that were closed earlier
     // The same, and it waits for what was decided under leases (client/meta/leases.h), which publish() may leave for later.
     Task<Result<>> makeDurable(NodePtr node);
-    // The same for what is pending in a directory; the first error.
-    Task<Result<>> publishNames(InodeId dir);
     // Chooses the ctime that the next commit gives the file, and shows it from now on.
     void fixChangeTime(Node& node);
     // After a write: sends what can be sent, and waits if too much is unsent.
@@ -41,11 +39,7 @@ public:
     bool anyInReservedSpace() const;
 
 private:
-    struct Upload {
-        shard::NewContent content;
-        ReservationId reservation;
-    };
-    Task<Result<Upload>> upload(NodePtr node, int& attempt);
+    Task<Result<shard::NewContent>> upload(NodePtr node, int& attempt);
     Task<Result<>> commitFresh(NodePtr node);
     Task<Result<>> commitExisting(NodePtr node);
     Task<Result<>> commitAttributes(NodePtr node);

@@ -9,27 +9,10 @@ namespace skua::vfs {
 namespace {
 constexpr int kReopen = 8; // edits by others that one read survives
 
-const Buffer& zeros() {
-    static const Buffer all = [] {
-        Buffer b = Buffer::allocate(256u << 10);
-        std::memset(b.data(), 0, b.size());
-        return b;
-    }();
-    return all;
-}
-
 u64 sizeOf(const std::vector<Buffer>& pieces) {
     u64 sum = 0;
     for (const Buffer& piece : pieces) sum += piece.size();
     return sum;
-}
-
-void addZeros(u64 length, std::vector<Buffer>& out) {
-    while (length > 0) {
-        const u64 n = std::min<u64>(length, zeros().size());
-        out.push_back(zeros().slice(0, n));
-        length -= n;
-    }
 }
 } // namespace
 
@@ -39,12 +22,8 @@ Content::Content(client::Client& client, Memory& memory, InodeId inode, bool fre
       inode_(inode),
       overlay_([&memory](std::size_t size) { return memory.allocate(size); }),
       fresh_(fresh) {}
-Content::~Content() = default;
 
-u64 Content::stored() const {
-    if (!dirty_) return committed_.stored;
-    return noBase() ? overlay_.bytes() : std::max(committed_.stored, overlay_.bytes());
-}
+u64 Content::stored() const { return noBase() ? overlay_.bytes() : std::max(committed_.stored, overlay_.bytes()); }
 
 // --- reading ------------------------------------------------------------------------------------------------
 
@@ -110,11 +89,13 @@ Task<Result<std::vector<Buffer>>> Content::read(u64 offset, u64 length, const cl
     for (int reopened = 0;;) {
         if (!dirty_ || !noBase()) { CO_TRY_OK(co_await ensureBase()); }
         if (!base_ && !noBase()) continue; // another one was heard of meanwhile
+        if (cutBelowAppends_ && appendFrom_)
+            co_return Error(Code::Conflict, "the file was cut below the bytes that are appended");
         const u64 before = commits_;
-        const std::weak_ptr<client::FileReader> base = base_;
-        auto got = co_await readNow(offset, length, gone);
+        const std::shared_ptr<client::FileReader> base = base_;
+        auto got = co_await readNow(base.get(), offset, length, gone);
         if (got.code() == Code::Stale && reopened++ < kReopen) {
-            if (base_ == base.lock()) base_.reset();
+            if (base_ == base) base_.reset();
             continue;
         }
         // Bytes that were sent and evicted are elsewhere after a commit, and where they were they may be erased.
@@ -147,33 +128,14 @@ Task<Result<std::vector<Buffer>>> Content::readFormer(u64 offset, u64 length, co
     }
 }
 
-// All bytes are of the base that is there at the beginning, whatever is heard meanwhile.
-Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const client::FileReader::Gone* gone) {
-    if (cutBelowAppends_ && appendFrom_) co_return Error(Code::Conflict, "the file was cut below the bytes that are appended");
-    std::vector<Buffer> out;
-    if (offset >= size_) co_return out;
-    length = std::min(length, size_ - offset);
-    const std::shared_ptr<client::FileReader> base = base_;
+// All bytes are of `base`, whatever is heard meanwhile. The caller keeps it alive.
+Task<Result<std::vector<Buffer>>> Content::readNow(client::FileReader* base, u64 offset, u64 length,
+                                                   const client::FileReader::Gone* gone) {
+    length = std::min(length, size_ - std::min(size_, offset));
     const u64 kept = noBase() ? 0 : std::min(kept_, base->size());
-    if (overlay_.empty() && offset + length <= kept) co_return co_await base->pieces(offset, length, gone);
+    if (overlay_.empty() && length > 0 && offset + length <= kept) return base->pieces(offset, length, gone);
     // What is ours is taken now; what is not is read meanwhile.
-    std::vector<Overlay::Piece> pieces = overlay_.pieces(offset, offset + length);
-    for (Overlay::Piece& p : pieces) {
-        if (!p.bytes.empty()) {
-            out.push_back(std::move(p.bytes));
-        } else if (p.source) {
-            CO_TRY(auto got, co_await p.source->read(p.from, p.to - p.from));
-            for (Buffer& b : got) out.push_back(std::move(b));
-        } else {
-            const u64 of_base = p.written ? 0 : std::clamp(kept, p.from, p.to) - p.from; // zeros follow these bytes
-            if (of_base > 0) {
-                CO_TRY(auto got, co_await base->pieces(p.from, of_base, gone));
-                for (Buffer& b : got) out.push_back(std::move(b));
-            }
-            addZeros(p.to - p.from - of_base, out);
-        }
-    }
-    co_return out;
+    return readPieces(overlay_.pieces(offset, offset + length), base, kept, gone);
 }
 
 Task<Result<u64>> Content::seek(u64 offset, bool data) {
@@ -316,11 +278,6 @@ Task<Result<>> Content::restore() {
     co_return Ok{};
 }
 
-Task<> Content::evict(u64 bytes) {
-    const std::shared_ptr<Stream> stream = stream_;
-    if (stream) (void)co_await stream->evict(overlay_, bytes);
-}
-
 client::Edit Content::edit(Policy policy) const {
     client::Edit edit;
     edit.inode = inode_;
@@ -329,8 +286,7 @@ client::Edit Content::edit(Policy policy) const {
     edit.reserved = reserved_;
     if (unconfirmed()) edit.over = over_;
     if (known_) edit.known = committed_;
-    if (cut_ && !whole_) edit.cut = cut_;
-    if (whole_) edit.cut = 0;
+    edit.cut = whole_ ? std::optional<u64>(0) : cut_;
     if (sized_ || whole_) edit.size = size_;
     edit.least_size = leastSize_;
     for (const auto& [offset, e] : overlay_.extents()) {

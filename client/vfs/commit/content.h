@@ -24,7 +24,6 @@ namespace skua::vfs {
 class Content {
 public:
     Content(client::Client& client, Memory& memory, InodeId inode, bool fresh);
-    ~Content();
 
     u64 size() const { return size_; }
     bool dirty() const { return dirty_; }
@@ -32,7 +31,7 @@ public:
     bool whole() const { return whole_; }
     // It rises when the bytes are replaced as a whole, here or by another client. Edits and commits leave it as it is.
     u64 rewrites() const { return rewrites_; }
-    u64 stored() const; // bytes, about
+    u64 stored() const; // about how many bytes it has with its changes
     std::optional<Wall> mtime() const { return mtime_; }
     void setMtime(Wall mtime) { mtime_ = mtime; }
     Wall changedAt() const { return changedAt_; } // the last write or truncate here, whatever utimes() said since
@@ -94,17 +93,15 @@ public:
     Task<Result<std::optional<Attributes>>> learn();
     // The same of a whole content: it is there if the file has that content by now, and nothing was changed here since.
     void unconfirmedWhole(ContentId sent) { unconfirmedWhole_ = {sent, changes_}; }
-    bool anyUnconfirmedWhole() const { return !unconfirmedWhole_.first.none() && unconfirmedWhole_.second == changes_; }
-    bool isUnconfirmedWhole(const Attributes& now) const {
-        return anyUnconfirmedWhole() && now.content == unconfirmedWhole_.first;
-    }
+    ContentId unconfirmedWhole() const { return unconfirmedWhole_.second == changes_ ? unconfirmedWhole_.first : ContentId(); }
     // All of it. `patches`: if the commit consisted of these, so that the base need not be asked for again.
     void committed(const Attributes& attributes, const std::vector<Patch>& patches = {});
     // Where its spans go; made when there is a policy and an id.
-    std::shared_ptr<Stream>& stream() { return stream_; }
+    const std::shared_ptr<Stream>& stream() const { return stream_; }
     const Overlay& overlay() const { return overlay_; }
-    // Frees the memory of about so many bytes that are sent.
-    Task<> evict(u64 bytes);
+    void beginStream(Policy policy, client::NewId id) {
+        stream_ = std::make_shared<Stream>(client_, overlay_, std::move(policy), id);
+    }
     void resetStream() {
         if (!stream_) return;
         stream_->stop();
@@ -116,7 +113,8 @@ public:
 
 private:
     void adopt(const Attributes& now);
-    Task<Result<std::vector<Buffer>>> readNow(u64 offset, u64 length, const client::FileReader::Gone* gone);
+    Task<Result<std::vector<Buffer>>> readNow(client::FileReader* base, u64 offset, u64 length,
+                                              const client::FileReader::Gone* gone);
     void fitToBase();
     void changed(Wall now) {
         dirty_ = true;

@@ -4,23 +4,59 @@
 #include <cstring>
 #include <map>
 #include <utility>
-#include "client/data/reader.h"
 #include "core/data/geometry.h"
 
 namespace skua::vfs {
 
 namespace {
 constexpr u64 kFeed = 1u << 20; // fewer bytes wait for more
+
+const Buffer& zeros() {
+    static const Buffer all = [] {
+        Buffer b = Buffer::allocate(256u << 10);
+        std::memset(b.data(), 0, b.size());
+        return b;
+    }();
+    return all;
+}
+
+void addZeros(u64 length, std::vector<Buffer>& out) {
+    while (length > 0) {
+        const u64 n = std::min<u64>(length, zeros().size());
+        out.push_back(zeros().slice(0, n));
+        length -= n;
+    }
+}
 } // namespace
 
-Stream::Stream(client::Client& client, const Overlay& overlay, Policy policy, client::NewId id, ContentId content)
+Task<Result<std::vector<Buffer>>> readPieces(std::vector<Overlay::Piece> pieces, client::FileReader* base, u64 kept,
+                                             const client::FileReader::Gone* gone) {
+    std::vector<Buffer> out;
+    for (Overlay::Piece& p : pieces) {
+        if (!p.bytes.empty()) {
+            out.push_back(std::move(p.bytes));
+        } else if (p.source) {
+            CO_TRY(auto got, co_await p.source->read(p.from, p.to - p.from));
+            for (Buffer& b : got) out.push_back(std::move(b));
+        } else {
+            const u64 of_base = p.written ? 0 : std::clamp(kept, p.from, p.to) - p.from; // zeros follow these bytes
+            if (of_base > 0) {
+                CO_TRY(auto got, co_await base->pieces(p.from, of_base, gone));
+                for (Buffer& b : got) out.push_back(std::move(b));
+            }
+            addZeros(p.to - p.from - of_base, out);
+        }
+    }
+    co_return out;
+}
+
+Stream::Stream(client::Client& client, Overlay& overlay, Policy policy, client::NewId id)
     : client_(client),
       overlay_(overlay),
       policy_(std::move(policy)),
       id_(std::move(id)),
-      content_(content),
       span_(geometry::maxSpan(policy_)),
-      queue_(client, id_, content, policy_) {}
+      queue_(client, id_, id_.content(), policy_) {}
 
 Stream::~Stream() { CHECK(!feeding_); }
 
@@ -72,30 +108,6 @@ Task<Result<client::Run>> Stream::runAt(u64 offset) {
     co_return run;
 }
 
-bool Stream::anySent(u64 from, u64 to) const {
-    bool any = false;
-    overlay_.each(from, to, [&](u64, u64, const Overlay::Extent* e, u64) { any = any || (e && e->sent()); });
-    return any;
-}
-
-Task<Result<std::vector<Buffer>>> Stream::read(u64 from, u64 to) {
-    std::vector<Overlay::Piece> pieces = overlay_.pieces(from, to);
-    std::vector<Buffer> out;
-    for (Overlay::Piece& p : pieces) {
-        if (p.source) {
-            CO_TRY(auto read, co_await p.source->read(p.from, p.to - p.from));
-            for (Buffer& b : read) out.push_back(std::move(b));
-        } else if (!p.bytes.empty()) {
-            out.push_back(std::move(p.bytes));
-        } else {
-            Buffer zeros = Buffer::allocate(p.to - p.from);
-            std::memset(zeros.data(), 0, zeros.size());
-            out.push_back(std::move(zeros));
-        }
-    }
-    co_return out;
-}
-
 // The next bytes of a part. They count as sent at once, so touched() voids the span if a program changes them meanwhile.
 Task<> Stream::fill(u64 index, u64 bytes) {
     const client::NewSpanPtr span = parts_[index].span;
@@ -107,21 +119,21 @@ Task<> Stream::fill(u64 index, u64 bytes) {
         for (const Buffer& b : *got) CHECK(span->writer->fill(b) == b.size());
 }
 
-Task<> Stream::evict(Overlay& overlay, u64 bytes) {
+Task<> Stream::evict(u64 bytes) {
     if (keyRefused_) co_return;
     if (!sentSource_) {
         const Generation none;
-        auto key = co_await client_.metadata.contents.spans(content_, none, 0, 0); // no span: the key alone
+        auto key = co_await client_.metadata.contents.spans(content(), none, 0, 0); // no span: the key alone
         keyRefused_ = !key;
         if (!key || sentSource_) co_return;
-        sentSource_ = std::make_shared<Sent>(client_, content_, key->read_key);
+        sentSource_ = std::make_shared<Sent>(client_, content(), key->read_key);
     }
     for (u64 gone = 0; kept_ < parts_.size() && gone < bytes; kept_++) {
         const Part& part = parts_[kept_];
         if (part.bad()) continue;
         if (!part.ready() || part.filled != span_) break; // not yet
         sentSource_->add(part.span->made->span);
-        overlay.send(kept_ * span_, kept_ * span_ + part.filled, sentSource_);
+        overlay_.send(kept_ * span_, kept_ * span_ + part.filled, sentSource_);
         gone += part.filled;
     }
 }
@@ -160,7 +172,7 @@ Task<> Stream::feed() {
             sent_ = border;
             continue;
         }
-        copies_ = copies_ || anySent(sent_, until);
+        overlay_.each(sent_, until, [&](u64, u64, const Overlay::Extent* e, u64) { copies_ = copies_ || (e && e->sent()); });
         const u64 bytes = until - std::exchange(sent_, until);
         co_await fill(index, bytes);
         if (until == border && !parts_[index].bad()) parts_[index].span->complete();
@@ -195,7 +207,7 @@ Task<> Stream::abandon(SpanRecord span) {
     if (!client_.metadata.features.has(Feature::kUncommittedMoves)) co_return;
     shard::AbandonBlocks request;
     request.reservation = id_.reservation();
-    request.content = content_;
+    request.content = content();
     for (const BlockRef& block : span.blocks)
         if (block.service.value != 0 && !client_.cluster.wasRemoved(block.service)) request.blocks.push_back(block);
     (void)co_await client_.metadata.contents.abandonBlocks(std::move(request));
@@ -271,7 +283,7 @@ Task<Result<shard::NewContent>> Stream::finish(u64 size) {
         (void)co_await waiting;
     }
     shard::NewContent content;
-    content.content = content_;
+    content.content = id_.content();
     content.size = size;
     if (size <= client::inlineMost(policy_)) {
         content.inline_bytes = Bytes{overlay_.flat(size)};
@@ -306,7 +318,7 @@ Task<Result<>> Stream::stage(std::vector<shard::SpanWithProofs>& spans) {
     while (spans.size() - from > kMaxSpansPerCommit) {
         shard::StageSpans request;
         request.reservation = id_.reservation();
-        request.content = content_;
+        request.content = content();
         const std::size_t to = from + kMaxSpansPerCommit;
         for (; from < to; from++) request.spans.push_back(spans[from]);
         CO_TRY_OK(co_await client_.metadata.contents.stageSpans(std::move(request)));

@@ -13,20 +13,26 @@
 
 #include <memory>
 #include <vector>
+#include "client/data/reader.h"
 #include "client/data/writer.h"
 #include "client/vfs/commit/overlay.h"
 
 namespace skua::vfs {
 
+// The bytes of these pieces. Where the overlay has nothing, they are those of `base` below `kept`, and zeros from there on.
+// `base` and `gone` outlive the call.
+Task<Result<std::vector<Buffer>>> readPieces(std::vector<Overlay::Piece> pieces, client::FileReader* base = nullptr, u64 kept = 0,
+                                             const client::FileReader::Gone* gone = nullptr);
+
 class Stream final : client::SpanSource {
 public:
-    // The overlay outlives it. `policy` is resolved; `content` is under id's reservation.
-    Stream(client::Client& client, const Overlay& overlay, Policy policy, client::NewId id, ContentId content);
+    // The overlay outlives it. `policy` is resolved.
+    Stream(client::Client& client, Overlay& overlay, Policy policy, client::NewId id);
     ~Stream() override;
     Stream(const Stream&) = delete;
 
     const client::NewId& id() const { return id_; }
-    ContentId content() const { return content_; }
+    ContentId content() const { return id_.content(); }
     const Policy& policy() const { return policy_; }
 
     // Sends what is there. At most one at a time (feeding()); ends when there is too little left to send.
@@ -51,7 +57,7 @@ public:
     bool anyInVain() const;
 
     // Evicts about so many bytes that are sent, the oldest first. May need to ask for the read key once.
-    Task<> evict(Overlay& overlay, u64 bytes);
+    Task<> evict(u64 bytes);
     // How many those would be.
     u64 durable() const;
     // What it sends can never be committed: the shard heard nothing of us for an hour.
@@ -70,20 +76,18 @@ private:
         bool ready() const { return span && span->made; }
     };
     Task<Result<client::Run>> runAt(u64 offset) override;
-    Task<Result<std::vector<Buffer>>> read(u64 from, u64 to) override;
+    Task<Result<std::vector<Buffer>>> read(u64 from, u64 to) override { return readPieces(overlay_.pieces(from, to)); }
     Task<> fill(u64 index, u64 bytes);
     Task<> moveNext();
     bool shouldMove(const SpanRecord& span);
     Task<> abandon(SpanRecord span);
     Task<> completeBegun(u64 size);
     Task<Result<>> stage(std::vector<shard::SpanWithProofs>& spans);
-    bool anySent(u64 from, u64 to) const; // elsewhere than here, by an earlier stream
 
     client::Client& client_;
-    const Overlay& overlay_;
+    Overlay& overlay_;
     const Policy policy_;
     const client::NewId id_;
-    const ContentId content_;
     const u64 span_; // bytes of a full one
     client::SpanQueue queue_;
     std::vector<Part> parts_;
