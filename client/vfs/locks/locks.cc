@@ -139,7 +139,7 @@ void noteHandle(LocksOfFile& locks, u64 handle, const FileLock& lock) {
 
 // With the file's turn.
 Task<Result<>> change(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted, LockCaller caller,
-                      std::shared_ptr<LockWish> wish) {
+                      LockWish* wish) {
     const bool releases = wanted.type == LockType::kNone;
     const std::vector<FileLock> before = ownLocks(vfs, *node, wanted);
     co_await prepareToUnlock(vfs, node, wanted, caller);
@@ -195,22 +195,19 @@ const FileLock* lockHolderHere(Vfs& vfs, const Node& node, const FileLock& wante
     return findConflict(vfs.client.metadata.locks.of(node.id), wanted);
 }
 
-Task<Result<>> setLock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller, std::shared_ptr<LockWish> wish) {
+Task<Result<>> setLock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller, LockWish* wish) {
     wanted.client = vfs.client.options.client;
-    const bool releases = wanted.type == LockType::kNone;
     node->locking++;
     Result<> done = Ok{};
     if (node->pending() && !node->nameless())
         done = co_await vfs.commits.publish(node); // no shard knows it, and its id may change
-    if (!done && !releases) {
-        node->locking--;
-        co_return done;
+    if (done || wanted.type == LockType::kNone) {
+        const std::shared_ptr<LocksOfFile> locks = locksOf(vfs, *node);
+        auto turn = locks->turn.acquire();
+        co_await turn;
+        done = co_await change(vfs, node, locks, wanted, caller, wish);
+        locks->turn.release();
     }
-    const std::shared_ptr<LocksOfFile> locks = locksOf(vfs, *node);
-    auto turn = locks->turn.acquire();
-    co_await turn;
-    done = co_await change(vfs, node, locks, wanted, caller, wish);
-    locks->turn.release();
     node->locking--;
     co_return done;
 }
@@ -249,10 +246,9 @@ Task<> releaseLocksOfHandle(Vfs& vfs, NodePtr node, u64 handle, i32 opener) {
     auto turn = locks->turn.acquire();
     co_await turn;
     const LockCaller closing{0, opener, opener};
-    const std::shared_ptr<LockWish> no_wish;
     while (locks->byHandle.contains(handle)) {
         const FileLock next = nextToRelease(*locks, handle);
-        (void)co_await change(vfs, node, locks, next, closing, no_wish);
+        (void)co_await change(vfs, node, locks, next, closing, nullptr);
     }
     locks->turn.release();
 }

@@ -54,9 +54,8 @@ struct LockCaller {
     u64 handle = 0;          // File::number(); 0: the request is a close(), or the mount's own
     i32 pid = 0, opener = 0; // of the request, and of the handle
 };
-// Conflict: another program has a lock that forbids it.
-Task<Result<>> setLock(Vfs& vfs, std::shared_ptr<Node> node, FileLock wanted, LockCaller caller,
-                       std::shared_ptr<LockWish> wish = {});
+// Conflict: another program has a lock that forbids it. `wish` outlives the call.
+Task<Result<>> setLock(Vfs& vfs, std::shared_ptr<Node> node, FileLock wanted, LockCaller caller, LockWish* wish = nullptr);
 // Who forbids it; none: nobody.
 Task<Result<std::optional<FileLock>>> lockHolder(Vfs& vfs, std::shared_ptr<Node> node, FileLock wanted);
 // A program of this mount that forbids it; null: none.
