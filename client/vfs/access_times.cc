@@ -13,11 +13,6 @@ constexpr u64 kGather = 5 * kSecond;
 constexpr u64 kFlagsAreGood = kSecond;
 constexpr u64 kTogether = 16;
 constexpr std::size_t kMostWaiting = 100'000; // more are left out; the next read tries again
-
-Wall mtimeOf(const Node& node) {
-    return node.dirty() ? node.content->mtime().value_or(node.attributes.mtime) : node.attributes.mtime;
-}
-
 } // namespace
 
 Wall AccessTimes::of(const Node& node) const {
@@ -43,7 +38,7 @@ void AccessTimes::read(const NodePtr& node, int flags) {
     const Wall now = vfs_.now(), before = of(*node);
     if (before.value == 0) return; // nobody has asked for its attributes yet
     if (node->dropped() || !allowed(node->directory())) return;
-    if (!(flagsNow_ & MS_STRICTATIME) && !overtaken && mtimeOf(*node) < before && now.value < before.value + kOld) return;
+    if (!(flagsNow_ & MS_STRICTATIME) && !overtaken && node->mtime() < before && now.value < before.value + kOld) return;
     if (node->pending()) { // it goes with the commit
         node->attributes.atime = now;
         return;
@@ -109,14 +104,11 @@ Task<> AccessTimes::send(u64 id, Semaphore& turns) {
         auto turn = node->lock.acquire(); // a program that sets it now is heard last
         co_await turn;
         locked.emplace(node);
-        it = waiting_.find(id);
     }
     // Not while it is open: closed() may take the time back.
     const bool later = node && !stop_.isSet() && (node->uses.handles() > 0 || node->dirty());
-    if (it != waiting_.end() && !allowed(InodeId{id}.isDirectory())) {
-        waiting_.erase(it);
-        it = waiting_.end();
-    }
+    if (waiting_.contains(id) && !allowed(InodeId{id}.isDirectory())) waiting_.erase(id);
+    it = waiting_.find(id);
     if (it != waiting_.end() && !later) {
         shard::SetAttr set;
         set.inode = InodeId{id};

@@ -30,14 +30,8 @@ u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
 }
 
 shard::SetAttr requestOf(Vfs& vfs, const AttributeChange& change, const Node& node, const Caller& caller) {
-    shard::SetAttr set;
-    if (change.mode) set.mode = *change.mode & 07777;
-    set.uid = change.uid;
-    set.gid = change.gid;
-    set.atime = change.atime;
-    set.mtime = change.mtime;
-    set.atime_now = change.atime_now;
-    set.mtime_now = change.mtime_now;
+    shard::SetAttr set = change;
+    if (set.mode) *set.mode &= 07777;
     // In the same request: the file is never another owner's with those bits.
     const u32 less = withoutPrivileges(vfs, node, caller);
     if ((set.uid || set.gid) && !set.mode && less != node.attributes.mode) set.mode = less & 07777;
@@ -106,14 +100,13 @@ struct stat AttributeCache::statOf(const Node& node) {
     st.st_blocks = static_cast<blkcnt_t>((a.stored + 511) / 512);
     st.st_blksize = kBlockSize;
     st.st_rdev = static_cast<dev_t>(a.device);
-    st.st_mtim = client::timeOf(a.mtime);
+    st.st_mtim = client::timeOf(node.mtime());
     st.st_ino = vfs_.client.metadata.snapshots.shownNumber(node.ino);
     st.st_atim = client::timeOf(vfs_.accessTimes.of(node));
     st.st_ctim = client::timeOf(node.ctime());
     if (node.dirty()) {
         st.st_size = static_cast<off_t>(node.content->size());
         st.st_blocks = static_cast<blkcnt_t>((node.content->stored() + 511) / 512);
-        if (node.content->mtime()) st.st_mtim = client::timeOf(*node.content->mtime());
     }
     st.st_blocks += static_cast<blkcnt_t>((vfs_.space.promised(node) + 511) / 512);
     return st;

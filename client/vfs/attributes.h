@@ -51,11 +51,8 @@ private:
 };
 
 // A change of nothing only removes the setuid and setgid bits, as chown(-1, -1) does.
-struct AttributeChange {
-    std::optional<u32> mode, uid, gid;
+struct AttributeChange : shard::SetAttr { // The caller sets only the mode, the owner, atime and mtime.
     std::optional<u64> size;
-    std::optional<Wall> atime, mtime;
-    bool atime_now = false, mtime_now = false;
 };
 // `file` is File::number(), or 0 for a call by path. A size that is set by path is committed at once, because no close follows.
 Task<Result<>> changeAttributes(Vfs& vfs, Call& call, NodePtr node, AttributeChange change, u64 file = 0);

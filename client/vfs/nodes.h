@@ -72,7 +72,9 @@ public:
     bool dirty() const { return content && content->dirty(); }
     // It has a name, bytes or attributes that the servers are to get.
     bool uncommitted() const { return !dropped() && !nameless() && (pending() || deferred.any() || dirty()); }
-    Wall ctime() const; // as programs here see it
+    // As programs here see them.
+    Wall ctime() const;
+    Wall mtime() const { return dirty() ? content->mtime().value_or(attributes.mtime) : attributes.mtime; }
     // The names by which the front end may come to it without asking, and until when.
     const std::vector<Used>& usedNames() const { return used_; }
 
