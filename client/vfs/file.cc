@@ -23,9 +23,8 @@ Task<Result<NodePtr>> createExclusively(Vfs& vfs, NodePtr dir, std::string name,
     co_return node;
 }
 
-// The file is as it is now; `keep`: the front end has cached just that.
+// The file is as it is now. `keep` stays true if the front end has cached just that.
 Task<Result<>> openNow(Vfs& vfs, Call& call, NodePtr node, int flags, bool& keep) {
-    keep = true;
     const std::shared_ptr<Content> content = node->content;
     if (flags & O_TRUNC) { // also one that is opened for reading, as Linux does everywhere
         CO_TRY_OK(co_await checkNames(vfs, call, node));

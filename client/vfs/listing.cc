@@ -22,7 +22,6 @@ void Listing::begin() {
     ours_.clear();
     cookie_ = 2;
     next_.reset();
-    begun_ = true;
     end_ = false;
     items_.push_back({".", node_->id, std::nullopt, 0});
     items_.push_back({"..", parent, std::nullopt, 0});
@@ -99,7 +98,7 @@ NodePtr Listing::take(const Item& item) {
 Task<Result<>> Listing::read(u64 offset, bool attributes, const Visit& visit) {
     auto turn = lock_.acquire();
     co_await turn;
-    if (!begun_ || offset == 0 || offset < first_) {
+    if (items_.empty() || offset == 0 || offset < first_) {
         begin();
         vfs_.accessTimes.probablyRead(node_);
     }

@@ -48,7 +48,7 @@ private:
     u64 first_ = 0, cookie_ = 2;
     std::set<std::string> ours_; // already listed as pending
     std::shared_ptr<Page> next_; // It is fetched while the reader takes in the one before it.
-    bool begun_ = false, end_ = false;
+    bool end_ = false;
     Semaphore lock_{1};
 };
 

@@ -165,8 +165,8 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
     shard::CommitFile commit;
     commit.dir = dir;
     commit.name = std::move(name);
-    for (bool written = false;;) {
-        if (!std::exchange(written, true)) { CO_TRY(commit.content, co_await writer.finish()); }
+    CO_TRY(commit.content, co_await writer.finish());
+    for (;;) {
         if (options.prepare) CO_TRY_OK(co_await options.prepare(commit.content.content, options));
         setOptions(commit, options);
         commit.atime = options.atime.value_or(Wall{});
@@ -184,9 +184,9 @@ Task<Result<Attributes>> FileSystem::fill(FileWriter& writer, InodeId dir, std::
         }
         if (reply.code() == Code::Conflict && options.prepare) continue;
         if (reply.code() != Code::Expired) co_return reply.error();
-        written = false;
         CO_TRY(const bool again, co_await writer.renew());
         if (!again) co_return reply.error();
+        CO_TRY(commit.content, co_await writer.finish());
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/path_walk.h"
+#include "core/base/text.h"
 #include "core/data/names.h"
 
 namespace skua::client {
@@ -10,12 +11,7 @@ Result<std::vector<std::string>> splitPath(std::string_view path) {
     if (path.size() > kMaxPath) return Error(Code::NameTooLong, "a path has at most 4,096 bytes");
     if (path.empty()) return Error(Code::NotFound, "a path is empty");
     std::vector<std::string> parts;
-    std::size_t from = 0;
-    while (from < path.size()) {
-        std::size_t to = path.find('/', from);
-        if (to == std::string_view::npos) to = path.size();
-        const std::string_view part = path.substr(from, to - from);
-        from = to + 1;
+    for (const std::string_view part : splitAt(path, '/')) {
         if (part.empty() || part == ".") continue;
         if (part != "..") TRY_OK(checkName(part));
         parts.emplace_back(part);
@@ -38,8 +34,7 @@ std::string parentOf(std::string_view path) {
 
 std::string lastName(std::string_view path) {
     while (path.size() > 1 && path.back() == '/') path.remove_suffix(1);
-    const auto cut = path.rfind('/');
-    return std::string(cut == std::string_view::npos ? path : path.substr(cut + 1));
+    return std::string(path.substr(path.rfind('/') + 1));
 }
 
 Result<std::string> remotePath(const std::string& text) {
