@@ -12,6 +12,7 @@
 #include <iterator>
 #include <sstream>
 #include <string>
+#include "core/base/text.h"
 
 namespace skua::fuse::callers {
 
@@ -52,6 +53,13 @@ std::optional<u64> sharedInode(const std::string& line) {
 u64 bit(int number) { return 1ull << (number - 1); }
 } // namespace
 
+std::string statField(std::string_view stat, std::size_t number) {
+    const std::size_t name_end = stat.rfind(')'); // The name is the second field, and may contain anything.
+    if (name_end == stat.npos) return "";
+    const auto fields = splitAt(stat.substr(name_end, stat.find('\n', name_end) - name_end), ' ');
+    return std::string(number - 2 < fields.size() ? fields[number - 2] : "");
+}
+
 Process processOf(pid_t thread) {
     const auto pid = static_cast<u32>(numberBehind(contents(procPath(thread, "/status")), "\nTgid:", 10));
     const std::string name = contents(procPath(static_cast<pid_t>(pid), "/comm"));
@@ -65,9 +73,8 @@ bool sameGroup(pid_t a, pid_t b) {
 
 bool ended(pid_t pid) {
     if (pid == 0) return true;
-    const std::string stat = contents(procPath(pid, "/stat"));
-    const std::size_t at = stat.rfind(") ");
-    return at == stat.npos || stat[at + 2] == 'Z' || stat[at + 2] == 'X';
+    const std::string state = statField(contents(procPath(pid, "/stat")), 3);
+    return state.empty() || state == "Z" || state == "X";
 }
 
 bool hasDescriptor(pid_t pid, u64 ino) {
@@ -110,17 +117,8 @@ std::optional<bool> fatalSignalPending(pid_t pid) {
 }
 
 bool killed(pid_t pid) {
-    const std::string stat = contents(procPath(pid, "/stat"));
-    const std::size_t at = stat.rfind(") ");
-    if (at == stat.npos) return false;
-    // Field 52, exit_code; the one behind the name is the third.
-    const char* p = stat.c_str() + at + 2;
-    for (int field = 3; field < 52 && *p; field++) {
-        p = std::strchr(p, ' ');
-        if (!p) return false;
-        p++;
-    }
-    return (std::strtol(p, nullptr, 10) & 0x7f) != 0;
+    const u64 exit_code = fromDigits(statField(contents(procPath(pid, "/stat")), 52)).value_or(0);
+    return (exit_code & 0x7f) != 0;
 }
 
 std::optional<std::set<u64>> sharedMappings(pid_t pid) {

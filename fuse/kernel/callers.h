@@ -6,10 +6,14 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 #include "core/base/types.h"
 
 namespace skua::fuse::callers {
+
+// A field behind the name in the text of /proc/PID/stat, by its number in proc(5). Empty: it is missing.
+std::string statField(std::string_view stat, std::size_t number);
 
 struct Process {
     pid_t thread = 0; // the one that was asked about

@@ -14,8 +14,9 @@
 #include <cstdlib>
 #include <cstring>
 #include <fstream>
-#include <sstream>
 #include "core/base/log.h"
+#include "core/base/text.h"
+#include "fuse/kernel/callers.h"
 
 namespace skua::fuse {
 
@@ -68,18 +69,12 @@ int spawnGuard(pid_t& pid, int lifeline, int abort, int stat) {
 // The flags also show a crash, whose core dump waits for the blocked thread before any thread has ended.
 bool driverEnds() {
     char text[2048];
-    const ssize_t n = ::pread(kStatFd, text, sizeof text - 1, 0);
+    const ssize_t n = ::pread(kStatFd, text, sizeof text, 0);
     if (n <= 0) return n < 0 && errno == ESRCH;
-    text[n] = '\0';
-    const char* after_name = std::strrchr(text, ')');
-    std::istringstream fields(after_name ? after_name + 1 : "");
-    std::string field;
-    for (int number = 3; fields >> field; number++) {
-        const u64 value = std::strtoull(field.c_str(), nullptr, 10);
-        if (number == 9 && (value & kEndingFlags)) return true;
-        if (number == 31) return value >> (SIGKILL - 1) & 1; // pending signals
-    }
-    return false;
+    const std::string_view stat(text, static_cast<std::size_t>(n));
+    const u64 flags = fromDigits(callers::statField(stat, 9)).value_or(0);
+    const u64 pending_signals = fromDigits(callers::statField(stat, 31)).value_or(0);
+    return (flags & kEndingFlags) || (pending_signals >> (SIGKILL - 1) & 1);
 }
 
 } // namespace
