@@ -118,8 +118,7 @@ Result<> checkMountpoint(const std::string& point) {
 
 // The kernel reads ahead 128 KiB, or what is said here.
 void raiseReadAhead(const Session& session) {
-    std::ofstream file("/sys/class/bdi/" + session.number() + "/read_ahead_kb");
-    if (file) file << "1024\n";
+    std::ofstream("/sys/class/bdi/" + session.number() + "/read_ahead_kb") << "1024\n";
 }
 
 void pinHere() {
@@ -188,7 +187,6 @@ Task<> awaitEnd(Life& life) {
     auto ended = life.session.ended().wait();
     (void)co_await ended;
     life.mount.client.metadata.watches.stop(); // the kernel takes no more notices
-    life.mount.session = nullptr;
     life.control.stopListening();
     life.told.set();
 }
@@ -316,7 +314,6 @@ int serveMount(Settings& settings) {
     if (auto set = client::completeMount(settings.mountpoint, wanted.flags); !set) return fail(settings, set.error());
     if (wanted.transport == MountOptions::Transport::kIoUring && !(*session)->overIoUring())
         log::warn("io_uring is not available for FUSE; switch it on with: echo 1 > /sys/module/fuse/parameters/enable_uring");
-    mount.session = (*session)->raw();
     Notifier notifier(mount, **session, telling);
     mount.notifier = &notifier;
     mount.directIo = (*session)->directIo() && !wanted.cached;
@@ -417,7 +414,6 @@ int main(int argc, char** argv) {
     if (!settings.monitor.empty()) settings.mount.monitor = settings.monitor;
     for (std::string* file : {&settings.waiting_file, &settings.lost_file, &settings.clean_file, &settings.common.log_file})
         if (!file->empty()) *file = std::filesystem::absolute(*file).string();
-    if (geteuid() == 0) settings.mount.allow_other = true;
     settings.mountpoint = kernelPathOf(settings.places.back());
 
     if (settings.mount.remount) {

@@ -26,7 +26,6 @@ void Metrics::answered(u32 opcode, u64 ns, int error, u64 bytes) {
     Operation& operation = operations_[opcode];
     const double seconds = static_cast<double>(ns) / kSecond;
     operation.within[static_cast<std::size_t>(std::ranges::lower_bound(kLimits, seconds) - kLimits.begin())]++;
-    operation.count++;
     operation.ns += ns;
     if (error != 0) errors_[error]++;
     else if (opcode == FUSE_READ) read_ += bytes;
@@ -46,7 +45,7 @@ void Metrics::addTo(std::vector<net::Sample>& samples) const {
         }
         samples.push_back(
             {"skua_mount_operation_seconds_sum", kHelp, {{"operation", name}}, static_cast<double>(operation.ns) / kSecond});
-        samples.push_back({"skua_mount_operation_seconds_count", kHelp, {{"operation", name}}, value(operation.count)});
+        samples.push_back({"skua_mount_operation_seconds_count", kHelp, {{"operation", name}}, value(sum)});
     }
     for (const auto& [error, count] : errors_) {
         const char* name = ::strerrorname_np(error);

@@ -28,7 +28,7 @@ private:
     static constexpr std::array<double, 6> kLimits = {0.0001, 0.001, 0.01, 0.1, 1, 10}; // seconds
     struct Operation {
         std::array<u64, kLimits.size() + 1> within{}; // the last: longer than all limits
-        u64 count = 0, ns = 0;
+        u64 ns = 0;
     };
     std::map<u32, Operation> operations_; // by opcode
     std::map<int, u64> errors_;           // by errno

@@ -32,10 +32,9 @@ public:
     Interrupts interrupts{*this}; // outlives the requests, which are tasks of `vfs`
     vfs::Vfs vfs{client, *this, options};
     Nodes& nodes = vfs.nodes;
-    Notifier* notifier = nullptr;    // null without a kernel
-    fuse_session* session = nullptr; // once mounted
-    bool directIo = false;           // the kernel can map files that are open so
-    u32 askingForLocks = 0;          // requests that are not answered yet, including those that wait
+    Notifier* notifier = nullptr; // null without a kernel
+    bool directIo = false;        // the kernel can map files that are open so
+    u32 askingForLocks = 0;       // requests that are not answered yet, including those that wait
     Repeats repeats{clock}, linkRepeats{clock};
     Caches caches{*this};
     Sizes sizes{*this};

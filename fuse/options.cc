@@ -51,7 +51,7 @@ Switches switchesOf(MountOptions& o) {
         {"dev_fuse", [&o](bool on) { o.transport = on ? Transport::kDevFuse : Transport::kAutomatic; }},
         {"zero_copy", [](bool) {}}, // Lines in /etc/fstab may have it.
         {"pin", [&o](bool on) { o.pin = on; }},
-        {"allow_other", [&o](bool on) { o.allow_other = on, o.owner_only = !on; }},
+        {"allow_other", [&o](bool on) { o.allow_other = on; }},
         {"remount", [&o](bool on) { o.remount = on; }},
         {"writeback", [](bool) {}}, // see operations.cc
         {"cached", [&o](bool on) { o.cached = on; }},
@@ -197,7 +197,7 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
 
 std::string libfuseOptions(const MountOptions& options, const std::string& source) {
     std::string text = "default_permissions,subtype=skua";
-    if (options.allow_other && !options.owner_only) text += ",allow_other";
+    if (options.allow_other.value_or(::geteuid() == 0)) text += ",allow_other";
     if (options.read_only) text += ",ro";
     if (!(options.flags & MS_NOSUID)) text += ",suid";
     if (!(options.flags & MS_NODEV)) text += ",dev";

@@ -16,10 +16,9 @@ struct MountOptions : vfs::Options {
     u64 names_mib = 256; // node_limit.h
     bool pin = false;    // the main loop, to one CPU
     double entry_timeout = 1, negative_timeout = 0;
-    bool remount = false; // a mount that is there gets other flags of the kernel's (remount.h)
-    bool allow_other = false;
-    bool owner_only = false; // allow_other=no, which also holds if root mounts
-    bool cached = false;     // also new files go through the kernel's pages
+    bool remount = false;            // a mount that is there gets other flags of the kernel's (remount.h)
+    std::optional<bool> allow_other; // none: only if root mounts
+    bool cached = false;             // also new files go through the kernel's pages
     bool soft = false;
     bool local_locks = false;        // between programs of this mount only, as the kernel does it
     double timeout_s = 30;           // soft: how long a server may be away

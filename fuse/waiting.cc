@@ -28,11 +28,8 @@ void replace(const std::string& file, const std::string& text) {
 
 void leaveWord(const std::string& file, const std::string& text) {
     if (file.empty()) return;
-    if (text.empty()) {
-        ::unlink(file.c_str());
-        return;
-    }
-    replace(file, text);
+    if (text.empty()) ::unlink(file.c_str());
+    else replace(file, text);
 }
 
 void leaveMark(const std::string& file) {
@@ -43,11 +40,10 @@ void Waiting::set(const std::string& kind, const std::string& which) {
     if (which.empty()) {
         kinds_.erase(kind);
     } else {
-        Kind& k = kinds_[kind];
-        if (k.since == 0) k.since = std::time(nullptr);
+        Kind& k = kinds_.try_emplace(kind, Kind{std::time(nullptr), {}}).first->second;
         k.which = which;
+        anybody_ = true;
     }
-    if (!which.empty()) anybody_ = true;
     write();
 }
 

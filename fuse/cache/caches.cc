@@ -58,8 +58,7 @@ void Caches::forgetAttributes(Node& node) {
     if (node.uses.handles() > 0) kernel(node).cachedUntil = 0;
     kernel(node).sizeToldAt = 0;
     if (const auto work = kernel(node).pageWork.lock()) work->invalidations++;
-    // Its pages stay (a negative offset), so this waits for nobody.
-    if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
+    if (mount_.notifier) mount_.notifier->session.forgetAttributes(node.ino);
 }
 
 Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
@@ -205,7 +204,7 @@ bool Caches::expiresNames() const { return mount_.notifier && mount_.notifier->s
 void Caches::expire(const Name& name) {
     if (!expiresNames() || toExpire_.size() >= kMostToExpire) return;
     toExpire_.emplace(mount_.nodes.inoOf(name.dir), name.name);
-    if (!std::exchange(telling_, true)) mount_.start(tellKernel());
+    if (roundsTold_ == roundsBegun_) mount_.start(tellKernel());
 }
 
 Task<> Caches::tellKernel() {
@@ -219,7 +218,6 @@ Task<> Caches::tellKernel() {
         roundsTold_++;
         told_.pulse();
     }
-    telling_ = false;
 }
 
 } // namespace skua::fuse

@@ -56,8 +56,7 @@ private:
 
     Mount& mount_;
     std::set<std::pair<u64, std::string>> toExpire_; // the directory's number, and a name in it
-    bool telling_ = false;
-    u64 roundsBegun_ = 0, roundsTold_ = 0; // of tellKernel()
+    u64 roundsBegun_ = 0, roundsTold_ = 0;           // of tellKernel(); they differ while it runs
     Event told_;
     std::list<NodePtr> followed_;
 };

@@ -20,11 +20,8 @@ void Repeats::refused(pid_t caller, std::string target) {
 }
 
 bool Repeats::take(pid_t caller, const std::string& target) {
-    const auto found = until_.find({caller, target});
-    if (found == until_.end()) return false;
-    const bool in_time = clock_.now().value < found->second;
-    until_.erase(found);
-    return in_time;
+    const auto refusal = until_.extract({caller, target});
+    return refusal && clock_.now().value < refusal.mapped();
 }
 
 // Before the kernel repeats link(), it looks up the new name and finds nothing, which ends other repeats.

@@ -33,9 +33,9 @@ bool NodeLimit::admitsListed() {
 void NodeLimit::grown() {
     const u64 limit = mount_.options.names_mib << 20, bytes = mount_.nodes.bytes();
     again_ = std::min(again_, bytes + std::max(limit, bytes) / 16);
-    if (pruning_ || !kernelPrunes_ || !mount_.notifier || bytes < std::max(limit / 4 * 3, again_)) return;
+    if (!mayPrune_ || !mount_.notifier || bytes < std::max(limit / 4 * 3, again_)) return;
     again_ = bytes + std::max(limit, bytes) / 16;
-    pruning_ = true;
+    mayPrune_ = false;
     mount_.start(prune());
 }
 
@@ -46,8 +46,7 @@ Task<> NodeLimit::prune() {
     auto job = mount_.notifier->run([&] { done = mount_.notifier->session.prune(numbers); });
     co_await job;
     if (!done) log::info("this kernel keeps unused files in memory, so the mount can grow beyond -o names_mib");
-    kernelPrunes_ = done;
-    pruning_ = false;
+    mayPrune_ = done;
 }
 
 } // namespace skua::fuse

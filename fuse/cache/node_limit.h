@@ -25,9 +25,9 @@ private:
     Task<> prune();
 
     Mount& mount_;
-    u64 again_ = 0;  // bytes; nodes that were in use stay, so the next round waits until more have come
-    u64 listed_ = 0; // nodes, since the last lookup
-    bool pruning_ = false, kernelPrunes_ = true;
+    u64 again_ = 0;        // bytes; nodes that were in use stay, so the next round waits until more have come
+    u64 listed_ = 0;       // nodes, since the last lookup
+    bool mayPrune_ = true; // False: prune() is running, or the kernel cannot do it.
 };
 
 } // namespace skua::fuse

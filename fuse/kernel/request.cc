@@ -68,7 +68,7 @@ bool Request::attr(const struct stat& st, Wall birth, double timeout) {
     return bytes({reinterpret_cast<const char*>(&out), sizeof out});
 }
 bool Request::buffers(const std::vector<Buffer>& buffers) {
-    if (answered()) return false;
+    if (gone()) return false;
     constexpr std::size_t kMostParts = 1000; // of one writev to /dev/fuse
     if (buffers.size() > kMostParts) {
         std::string joined;

@@ -36,10 +36,9 @@ public:
     bool buffers(const std::vector<Buffer>& buffers);
 
     fuse_req_t raw() const { return state_->req; }
-    bool answered() const { return !state_->req; } // its bytes are gone
     // The caller has got a signal, of whatever kind; only requests that may wait for long on purpose look.
     bool interrupted() const override { return state_->signalled(); }
-    bool gone() const override { return answered(); }
+    bool gone() const override { return !state_->req; } // It is answered, and its bytes are gone.
     // The kernel (FUSE_HANDLE_KILLPRIV_V2, Linux 5.12) marks such requests. An older kernel changes the mode itself.
     bool takesPrivileges() const override { return state_->asked.takes_privileges; }
     // Answers with a node that counts one lookup, and takes that back if the caller has gone.

@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include "client/host/files.h"
 #include "client/mounts/remount.h"
 #include "core/base/log.h"
 
@@ -27,10 +28,7 @@ constexpr u32 kExpireOnly = 1;
 // container without /sys.
 u16 possibleCpus() {
     unsigned first = 0, last = 0;
-    std::FILE* f = std::fopen("/sys/devices/system/cpu/possible", "r");
-    if (!f) return 0;
-    const int found = std::fscanf(f, "%u-%u", &first, &last);
-    std::fclose(f);
+    const int found = std::sscanf(host::firstLine("/sys/devices/system/cpu/possible").c_str(), "%u-%u", &first, &last);
     return found < 1 ? u16{0} : static_cast<u16>((found == 1 ? first : last) + 1);
 }
 
@@ -93,6 +91,8 @@ bool Session::notify(i32 code, const Body& body, const void* rest, std::size_t r
     return ::writev(device_, parts, rest ? 3 : 2) >= 0;
 }
 
+void Session::forgetAttributes(u64 ino) const { notify(FUSE_NOTIFY_INVAL_INODE, fuse_notify_inval_inode_out{ino, -1, 0}); }
+
 void Session::dropPages(u64 ino) const { notify(FUSE_NOTIFY_INVAL_INODE, fuse_notify_inval_inode_out{ino, 0, 0}); }
 
 void Session::storeByte(u64 ino, u64 offset, u8 byte) const {
@@ -119,8 +119,7 @@ void Session::unmount() {
     if (stat(options_.mountpoint.c_str(), &st) && errno == ENOTCONN) umount2(options_.mountpoint.c_str(), MNT_DETACH);
 }
 
-// Of this thread: the session whose INIT is being answered (writeReply gets libfuse's userdata).
-static thread_local Session* initialising = nullptr;
+// The session of this thread; writeReply() gets only libfuse's userdata.
 static thread_local Session* serving = nullptr;
 
 Result<> Session::init() {
@@ -136,9 +135,8 @@ Result<> Session::init() {
     offered2_ = in.flags & FUSE_INIT_EXT ? in.flags2 : 0;
     overIoUring_ = options_.io_uring && ring_.hasIoUring() && (offered2_ & kOverIoUring) && possibleCpus() > 0;
     initUnique_ = header.unique;
-    initialising = serving = this;
+    serving = this;
     process(request.data(), static_cast<std::size_t>(n));
-    initialising = nullptr;
     if (!payload_) return Error(Code::Io, "INIT failed: the kernel speaks another FUSE");
     return Ok{};
 }
@@ -171,11 +169,11 @@ ssize_t Session::answerInit(fuse_out_header header, const iovec& body) {
     return ::writev(device_, iov, 2);
 }
 
-// Where libfuse's replies arrive: those of entries, that of INIT, and what it tells the kernel unasked.
+// Where libfuse's replies arrive: those of entries, that of INIT, and those to interrupts.
 ssize_t Session::writeReply(int, iovec* iov, int count, void*) {
     const auto& out = *static_cast<const fuse_out_header*>(iov[0].iov_base);
     if (out.unique & Queue::kOurs) return Queue::reply(out.unique, iov, count);
-    if (initialising && out.unique == initialising->initUnique_ && count == 2) return initialising->answerInit(out, iov[1]);
+    if (out.unique == serving->initUnique_ && count == 2) return serving->answerInit(out, iov[1]);
     return ::writev(serving->device_, iov, count);
 }
 

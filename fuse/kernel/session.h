@@ -47,7 +47,6 @@ public:
     Session(const Session&) = delete;
 
     bool overIoUring() const { return overIoUring_; }
-    fuse_session* raw() { return se_; }
     bool directIo() const { return offered2_ & abi::kDirectIoAllowMmap; } // files that are open so can be mapped too
     const char* transport() const { return overIoUring_ ? "io_uring" : "dev_fuse"; }
 
@@ -65,6 +64,8 @@ public:
     std::string asked() const;
     const Metrics& metrics() const { return metrics_; }
 
+    // The kernel forgets size and times of an inode. Its pages stay, so this waits for nobody.
+    void forgetAttributes(u64 ino) const;
     // The kernel forgets size, times and pages of an inode. On a thread that does not serve: it waits for pages that are being
     // read.
     void dropPages(u64 ino) const;
