@@ -101,15 +101,14 @@ private:
 
     // Call it before the next wait: all workers share the errno value that refuse() has left in the batch.
     void note(std::size_t index, const std::string& path, const Result<>& done) {
-        if (done) return {};
+        if (done) return;
         batch_.subject = path;
         auto [errnum, message] = batch_.describe(done.error());
         batch_.ranges[index].result = -errnum;
         timedOut_ = timedOut_ || errnum == ETIMEDOUT;
-        if (index > firstFailed_) return {};
+        if (index > firstFailed_) return;
         firstFailed_ = index;
         batch_.firstMessage = std::move(message);
-        return {};
     }
 
     Task<> readByPath(std::size_t index) {
