@@ -86,7 +86,6 @@ struct BufferPool::Shared {
 };
 
 BufferPool::BufferPool(std::size_t size, std::size_t keep) : shared_(std::make_shared<Shared>(size, keep)) {}
-BufferPool::~BufferPool() = default;
 std::size_t BufferPool::bufferSize() const { return shared_->size; }
 
 Buffer BufferPool::take() {

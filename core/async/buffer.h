@@ -49,7 +49,6 @@ private:
 class BufferPool {
 public:
     BufferPool(std::size_t size, std::size_t keep);
-    ~BufferPool();
     BufferPool(const BufferPool&) = default; // Copies share their buffers.
     BufferPool& operator=(const BufferPool&) = default;
     Buffer take();

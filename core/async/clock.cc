@@ -12,4 +12,10 @@ Task<> sleepFor(Clock& clock, u64 ns) {
     co_await nap;
 }
 
+u64 readClock(clockid_t which) {
+    timespec t;
+    clock_gettime(which, &t);
+    return static_cast<u64>(t.tv_sec) * kSecond + static_cast<u64>(t.tv_nsec);
+}
+
 } // namespace skua

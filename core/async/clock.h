@@ -5,6 +5,7 @@
 #pragma once
 
 #include <coroutine>
+#include <ctime>
 #include "core/async/task.h"
 #include "core/base/types.h"
 
@@ -13,9 +14,7 @@ namespace skua {
 // Something to be told once, at a time. Lives in its owner's frame; disarm before it dies.
 class Timer {
 public:
-    virtual void fire() = 0; // armed() is already false; may arm again
-
-    bool armed() const { return armed_; }
+    virtual void fire() = 0; // It is no longer armed, and may arm itself again.
 
 protected:
     ~Timer() { CHECK(!armed_); }
@@ -74,5 +73,8 @@ private:
 };
 
 Task<> sleepFor(Clock& clock, u64 ns);
+
+// Reads a clock of the kernel, in nanoseconds. Only event loops use it; all other code asks its Clock.
+u64 readClock(clockid_t which);
 
 } // namespace skua

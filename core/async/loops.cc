@@ -100,11 +100,8 @@ Task<> Loops::run(std::function<void()> work, std::optional<u64> key) {
 }
 
 Task<> computeOn(Loops* loops, std::size_t bytes, std::function<void()> work, std::optional<u64> key) {
-    if (loops && loops->takes(bytes)) {
-        co_await loops->run(std::move(work), key);
-        co_return;
-    }
-    work();
+    if (loops && loops->takes(bytes)) co_await loops->run(std::move(work), key);
+    else work();
 }
 
 } // namespace skua

@@ -13,6 +13,7 @@
 #include <array>
 #include <optional>
 #include <span>
+#include "core/async/clock.h"
 #include "core/async/operation.h"
 
 namespace skua {
@@ -27,11 +28,7 @@ T* pointerOf(u64 address) {
 
 int resultOf(ssize_t returned) { return returned < 0 ? -errno : static_cast<int>(returned); }
 
-u64 sinceBoot() {
-    timespec t{};
-    clock_gettime(CLOCK_BOOTTIME, &t);
-    return static_cast<u64>(t.tv_sec) * kSecond + static_cast<u64>(t.tv_nsec);
-}
+u64 sinceBoot() { return readClock(CLOCK_BOOTTIME); }
 
 // The events that the descriptor has now.
 int eventsOf(int fd, u32 wanted) {
@@ -195,7 +192,7 @@ Poller::JobPtr Poller::takeEntry() {
 
 void Poller::start(JobPtr job) {
     const int fd = job->entry.fd;
-    if (job->entry.opcode == IORING_OP_ASYNC_CANCEL) return finish(std::move(job), cancel(fd));
+    if (job->entry.opcode == IORING_OP_ASYNC_CANCEL) return finish(std::move(job), failAll(fd, -ECANCELED));
     if (blocks(job->entry)) return threads_.add(std::move(job));
     if (const auto result = job->attempt()) return finish(std::move(job), *result);
     if (job->limit != kNever) job->inLimits = limits_.emplace(job->limit, job.get());
@@ -217,9 +214,7 @@ void Poller::arm(int fd) {
     epoll_event event{EPOLLONESHOT, {.fd = fd}};
     for (const JobPtr& job : waiting_.at(fd)) event.events |= job->events();
     if (::epoll_ctl(epoll_, EPOLL_CTL_MOD, fd, &event) == 0 || ::epoll_ctl(epoll_, EPOLL_CTL_ADD, fd, &event) == 0) return;
-    const int error = -errno;
-    const auto failed = waiting_.extract(fd);
-    for (JobPtr& job : failed.mapped()) finish(std::move(job), error);
+    failAll(fd, -errno);
 }
 
 void Poller::retry(int fd) {
@@ -232,10 +227,11 @@ void Poller::retry(int fd) {
     if (waiting_.contains(fd)) arm(fd);
 }
 
-int Poller::cancel(int fd) {
+// Returns how many jobs were waiting for the descriptor.
+int Poller::failAll(int fd, int error) {
     const auto jobs = waiting_.extract(fd);
     if (!jobs) return 0;
-    for (JobPtr& job : jobs.mapped()) finish(std::move(job), -ECANCELED);
+    for (JobPtr& job : jobs.mapped()) finish(std::move(job), error);
     return static_cast<int>(jobs.mapped().size());
 }
 

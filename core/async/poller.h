@@ -46,7 +46,7 @@ private:
     void finish(JobPtr job, int result);
     void arm(int fd);
     void retry(int fd);
-    int cancel(int fd);
+    int failAll(int fd, int error);
     void expire();
 
     const int epoll_, timer_, bell_; // The bell is readable while the threads have finished jobs.

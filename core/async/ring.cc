@@ -7,7 +7,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 #include "core/async/poller.h"
 #include "core/base/log.h"
 
@@ -19,12 +18,6 @@ constexpr int kMaxFaith = 16;
 constexpr u64 kWindowNs = 4 * kMillisecond;
 constexpr unsigned kBusyTurns = 16;     // of a window: only then is spinning tried
 constexpr unsigned kTryAgainAfter = 64; // waits without spinning, then one more try
-
-u64 readClock(clockid_t which) {
-    timespec t;
-    clock_gettime(which, &t);
-    return static_cast<u64>(t.tv_sec) * kSecond + static_cast<u64>(t.tv_nsec);
-}
 
 __kernel_timespec toTimespec(u64 ns) {
     return {.tv_sec = static_cast<long long>(ns / kSecond), .tv_nsec = static_cast<long long>(ns % kSecond)};
@@ -44,17 +37,6 @@ io_uring_sqe entryOf(Prepare prepare, Arguments... arguments) {
     prepare(&e, arguments...);
     return e;
 }
-
-// A coroutine that nobody holds: its frame goes when it ends.
-struct Detached {
-    struct promise_type {
-        Detached get_return_object() { return {}; }
-        std::suspend_never initial_suspend() noexcept { return {}; }
-        std::suspend_never final_suspend() noexcept { return {}; }
-        void return_void() {}
-        void unhandled_exception() { std::terminate(); }
-    };
-};
 
 Detached runRoot(Task<> task, std::size_t& roots) {
     roots++;
@@ -182,26 +164,24 @@ Operation Ring::send(int fd, const void* from, std::size_t size, int flags, u64 
 Operation Ring::sendmsg(int fd, const msghdr* message, int flags, u64 limit_ns) {
     return Operation(*this, limit_ns, entryOf(io_uring_prep_sendmsg, fd, message, static_cast<unsigned>(flags | MSG_NOSIGNAL)));
 }
-Operation Ring::read(int fd, void* into, std::size_t size, u64 at, u64 limit_ns) {
-    return Operation(*this, limit_ns, entryOf(io_uring_prep_read, fd, into, static_cast<unsigned>(size), at));
+Operation Ring::read(int fd, void* into, std::size_t size, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_read, fd, into, static_cast<unsigned>(size), at));
 }
-Operation Ring::write(int fd, const void* from, std::size_t size, u64 at, u64 limit_ns) {
-    return Operation(*this, limit_ns, entryOf(io_uring_prep_write, fd, from, static_cast<unsigned>(size), at));
+Operation Ring::write(int fd, const void* from, std::size_t size, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_write, fd, from, static_cast<unsigned>(size), at));
 }
-Operation Ring::readv(int fd, std::span<const iovec> into, u64 at, u64 limit_ns) {
-    return Operation(*this, limit_ns, entryOf(io_uring_prep_readv, fd, into.data(), static_cast<unsigned>(into.size()), at));
+Operation Ring::readv(int fd, std::span<const iovec> into, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_readv, fd, into.data(), static_cast<unsigned>(into.size()), at));
 }
 Operation Ring::writeThrough(int fd, const void* from, std::size_t size, u64 at) {
     io_uring_sqe e = entryOf(io_uring_prep_write, fd, from, static_cast<unsigned>(size), at);
     e.rw_flags = RWF_DSYNC;
     return Operation(*this, 0, e);
 }
-Operation Ring::writev(int fd, std::span<const iovec> from, u64 at, u64 limit_ns) {
-    return Operation(*this, limit_ns, entryOf(io_uring_prep_writev, fd, from.data(), static_cast<unsigned>(from.size()), at));
+Operation Ring::writev(int fd, std::span<const iovec> from, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_writev, fd, from.data(), static_cast<unsigned>(from.size()), at));
 }
-Operation Ring::sync(int fd, bool data_only) {
-    return Operation(*this, 0, entryOf(io_uring_prep_fsync, fd, data_only ? IORING_FSYNC_DATASYNC : 0));
-}
+Operation Ring::sync(int fd) { return Operation(*this, 0, entryOf(io_uring_prep_fsync, fd, IORING_FSYNC_DATASYNC)); }
 DurableWrite Ring::writeAndSync(int fd, const void* from, std::size_t size, u64 at) {
     return DurableWrite(*this, fd, from, size, at);
 }
@@ -263,12 +243,11 @@ void Ring::turn() {
 void Ring::noteWork() {
     lastWork_ = now().value;
     if (lastWork_ >= window_ + kWindowNs) {
-        busyBefore_ = busy_ && lastWork_ < window_ + 2 * kWindowNs;
+        busyBefore_ = inWindow_ >= kBusyTurns && lastWork_ < window_ + 2 * kWindowNs;
         window_ = lastWork_;
         inWindow_ = 0;
-        busy_ = false;
     }
-    busy_ = ++inWindow_ >= kBusyTurns;
+    inWindow_++;
 }
 
 void Ring::submit(bool wait) {
@@ -289,10 +268,9 @@ void Ring::submit(bool wait) {
         else if (kernel_has_work) io_uring_get_events(&ring_);
         return;
     }
-    u64 deadline = 0;
-    if (!timers_.empty()) deadline = at(**timers_.begin()).value;
+    const u64 deadline = timers_.empty() ? 0 : at(**timers_.begin()).value;
     if (options_.spin_ns) {
-        if (!busy_ && !busyBefore_) untried_ = 0;
+        if (inWindow_ < kBusyTurns && !busyBefore_) untried_ = 0;
         else if (faith_ > 0 || ++untried_ >= kTryAgainAfter) {
             untried_ = 0;
             if (io_uring_sq_ready(&ring_) > 0) (void)io_uring_submit_and_get_events(&ring_);
@@ -358,24 +336,19 @@ void Ring::listen() {
 }
 
 void Ring::post(std::function<void()> f) {
-    bool first;
-    {
-        std::lock_guard hold(lock_);
-        first = posted_.empty();
-        posted_.push_back(std::move(f));
-    }
-    const u64 one = 1;
-    if (first) CHECK(::write(bellFd_, &one, sizeof one) == sizeof one);
+    std::unique_lock hold(lock_);
+    const bool first = posted_.empty();
+    posted_.push_back(std::move(f));
+    hold.unlock();
+    if (first) CHECK(::eventfd_write(bellFd_, 1) == 0);
 }
 
 void Ring::takePosted(int) {
     listen();
-    std::vector<std::function<void()>> all;
-    {
-        std::lock_guard hold(lock_);
-        all.swap(posted_);
-    }
-    for (auto& f : all) f();
+    std::unique_lock hold(lock_);
+    const auto all = std::exchange(posted_, {});
+    hold.unlock();
+    for (const auto& f : all) f();
 }
 
 } // namespace skua

@@ -56,13 +56,13 @@ public:
     Operation send(int fd, const void* from, std::size_t size, int flags = 0, u64 limit_ns = 0);
     Operation sendmsg(int fd, const msghdr* message, int flags = 0, u64 limit_ns = 0);
     // --- files: the int is bytes, perhaps fewer than asked -----------------------------------------
-    Operation read(int fd, void* into, std::size_t size, u64 at, u64 limit_ns = 0);
-    Operation write(int fd, const void* from, std::size_t size, u64 at, u64 limit_ns = 0);
+    Operation read(int fd, void* into, std::size_t size, u64 at);
+    Operation write(int fd, const void* from, std::size_t size, u64 at);
     // Done when the bytes are durable (RWF_DSYNC): quicker than a write and a sync behind it, the kernel does both in one go.
     Operation writeThrough(int fd, const void* from, std::size_t size, u64 at);
-    Operation readv(int fd, std::span<const iovec> into, u64 at, u64 limit_ns = 0);
-    Operation writev(int fd, std::span<const iovec> from, u64 at, u64 limit_ns = 0);
-    Operation sync(int fd, bool data_only = true);
+    Operation readv(int fd, std::span<const iovec> into, u64 at);
+    Operation writev(int fd, std::span<const iovec> from, u64 at);
+    Operation sync(int fd); // fdatasync
     DurableWrite writeAndSync(int fd, const void* from, std::size_t size, u64 at);
     // --- others ------------------------------------------------------------------------------------
     Operation poll(int fd, short events, u64 limit_ns = 0);
@@ -126,7 +126,7 @@ private:
     unsigned untried_ = 0;
     u64 window_ = 0; // its begin; turns with completions in it
     unsigned inWindow_ = 0;
-    bool busy_ = false, busyBefore_ = false;
+    bool busyBefore_ = false;
 
     int bellFd_ = -1;
     u64 bellCount_ = 0;

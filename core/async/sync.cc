@@ -16,9 +16,8 @@ void Event::Waiter::await_suspend(std::coroutine_handle<> h) noexcept {
 
 void Event::Waiter::fire() {
     event_.waiters_.erase(place_);
-    waiting_ = false;
     timedOut_ = true;
-    ReadyQueue::push(handle_);
+    wake();
 }
 
 void Event::Waiter::wake() {
@@ -27,10 +26,8 @@ void Event::Waiter::wake() {
     ReadyQueue::push(handle_);
 }
 
-void Event::wakeAll() {
-    auto all = std::move(waiters_);
-    waiters_.clear();
-    for (Waiter* w : all) w->wake();
+void Event::pulse() {
+    for (Waiter* w : std::exchange(waiters_, {})) w->wake();
 }
 
 void Semaphore::release() {
@@ -38,37 +35,27 @@ void Semaphore::release() {
         free_++;
         return;
     }
-    auto h = waiters_.front();
+    ReadyQueue::push(waiters_.front());
     waiters_.pop_front();
-    ReadyQueue::push(h);
 }
 
-TaskGroup::TaskGroup() = default;
 TaskGroup::~TaskGroup() { CHECK(running_ == 0); }
 
-void TaskGroup::spawn(Task<> task) {
-    done_.clear();
-    running_++;
-    const Place at = tasks_.emplace(tasks_.end());
-    at->emplace(run(std::move(task), at));
-    (*at)->start();
-}
+void TaskGroup::spawn(Task<> task) { run(std::move(task)); }
 
 Task<> TaskGroup::all() {
     while (running_ > 0) {
         auto finished = finished_.wait();
         (void)co_await finished;
     }
-    done_.clear();
 }
 
-Task<> TaskGroup::run(Task<> task, Place at) {
+Detached TaskGroup::run(Task<> task) {
+    running_++;
     {
         Task<> own = std::move(task); // goes as soon as it has ended, with all that its parameters hold
         (void)co_await std::move(own);
     }
-    // Only moved: it still runs. It has ended before anybody can add or wait for another.
-    done_.splice(done_.end(), tasks_, at);
     if (--running_ == 0) finished_.pulse();
 }
 

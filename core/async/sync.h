@@ -21,12 +21,12 @@ public:
 
     void set() {
         set_ = true;
-        wakeAll();
+        pulse();
     }
     void reset() { set_ = false; }
     bool isSet() const { return set_; }
     // Wakes all that wait now, without staying set: "look again".
-    void pulse() { wakeAll(); }
+    void pulse();
 
     // co_await event.wait():  Waiter w = event.wait(); co_await w;
     class [[nodiscard]] Waiter final : Timer {
@@ -54,7 +54,6 @@ public:
     Waiter wait(Clock& clock, u64 limit_ns) { return Waiter(*this, &clock, limit_ns); }
 
 private:
-    void wakeAll();
     bool set_ = false;
     std::list<Waiter*> waiters_;
 };
@@ -85,11 +84,10 @@ private:
     std::list<std::coroutine_handle<>> waiters_;
 };
 
-// Holds the tasks of a scope. Before it dies: `co_await group.all();` (checked). Finished ones are
-// dropped as new ones are added; that costs the same however many run.
+// Holds the tasks of a scope. Before it dies: `co_await group.all();` (checked). A task is freed when it ends.
 class TaskGroup {
 public:
-    TaskGroup();
+    TaskGroup() = default;
     TaskGroup(const TaskGroup&) = delete;
     ~TaskGroup();
 
@@ -100,9 +98,7 @@ public:
     Task<> all();
 
 private:
-    using Place = std::list<std::optional<Task<>>>::iterator;
-    Task<> run(Task<> task, Place at);
-    std::list<std::optional<Task<>>> tasks_, done_;
+    Detached run(Task<> task);
     std::size_t running_ = 0;
     Event finished_;
 };

@@ -109,4 +109,15 @@ private:
     std::coroutine_handle<promise_type> h_;
 };
 
+// A coroutine that starts at once and has no owner: its frame is freed when it ends. Only TaskGroup and Ring should use it.
+struct Detached {
+    struct promise_type {
+        Detached get_return_object() { return {}; }
+        std::suspend_never initial_suspend() noexcept { return {}; }
+        std::suspend_never final_suspend() noexcept { return {}; }
+        void return_void() {}
+        void unhandled_exception() { std::terminate(); }
+    };
+};
+
 } // namespace skua

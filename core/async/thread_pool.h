@@ -1,4 +1,4 @@
-// ThreadPool: threads that run blocking jobs for an event loop, first come, first served. Offload and Poller are built on it.
+// ThreadPool: threads that run blocking jobs for an event loop, first come, first served. Offload, Poller and HttpServer use it.
 //
 // It starts a thread whenever a job finds none idle, up to a limit. Its threads block all signals. Only one thread may call it.
 #pragma once
@@ -64,6 +64,12 @@ public:
         }
         hold.unlock();
         more_.notify_one();
+    }
+
+    // Removes the matching jobs that have not begun.
+    void dropIf(const std::function<bool(const Job&)>& unwanted) {
+        const std::lock_guard hold(lock_);
+        std::erase_if(queue_, unwanted);
     }
 
     std::vector<Job> takeFinished() {
