@@ -9,7 +9,6 @@
 #include <unistd.h>
 #include <algorithm>
 #include <cerrno>
-#include <csignal>
 #include "core/base/descriptors.h"
 #include "core/net/sockets/address.h"
 
@@ -63,24 +62,21 @@ std::unique_ptr<HttpServer> HttpServer::start(const std::string& host, u16 port,
 }
 
 HttpServer::HttpServer(int listening, int bell, Routes routes)
-    : listening_(listening), bell_(bell), routes_(std::move(routes)), spare_(::fcntl(bell, F_DUPFD_CLOEXEC, 0)) {
-    sigset_t all, before; // the threads inherit the mask, and must not get the process's signals
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
-    threads_.emplace_back(&HttpServer::loop, this);
-    if (std::ranges::any_of(routes_, [](const auto& route) { return route.second.slow; }))
-        for (unsigned i = 0; i < kSlowThreads; i++) threads_.emplace_back(&HttpServer::work, this);
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    : listening_(listening),
+      bell_(bell),
+      routes_(std::move(routes)),
+      spare_(::fcntl(bell, F_DUPFD_CLOEXEC, 0)),
+      slow_("pages", kSlowThreads, &SlowAnswer::make, [bell] { ::eventfd_write(bell, 1); }) {
+    if (std::ranges::any_of(routes_, [](const auto& route) { return route.second.slow; })) slow_.startAll();
+    const SignalsBlocked blocked;
+    thread_ = std::thread(&HttpServer::loop, this);
 }
 
 HttpServer::~HttpServer() {
-    {
-        const std::lock_guard lock(mutex_);
-        stopping_ = true;
-    }
-    more_.notify_all();
+    stopping_ = true;
     ::eventfd_write(bell_, 1);
-    for (std::thread& thread : threads_) thread.join();
+    thread_.join();
+    slow_.stop();
     for (const auto& [_, visit] : visits_) ::close(visit.fd);
     for (const int fd : {listening_, bell_, spare_})
         if (fd >= 0) ::close(fd);
@@ -94,7 +90,7 @@ u16 HttpServer::port() const {
 }
 
 void HttpServer::loop() {
-    for (;;) {
+    while (!stopping_) {
         std::vector<pollfd> polled{{bell_, POLLIN, 0}, {listening_, POLLIN, 0}};
         std::vector<u64> numbers;
         for (const auto& [number, visit] : visits_) {
@@ -103,7 +99,7 @@ void HttpServer::loop() {
             numbers.push_back(number);
         }
         ::poll(polled.data(), polled.size(), visits_.empty() ? -1 : static_cast<int>(kHttpTurn.count()));
-        if (!takeAnswers()) return;
+        takeAnswers();
         const auto now = std::chrono::steady_clock::now();
         for (std::size_t i = 0; i < numbers.size(); i++) {
             Visit& visit = visits_.at(numbers[i]);
@@ -138,8 +134,7 @@ void HttpServer::end(u64 number) {
     // dup3() closes the connection and keeps its descriptor, so that no other thread can take that.
     if (spare_ < 0 && ::dup3(bell_, fd, O_CLOEXEC) == fd) spare_ = fd;
     else ::close(fd);
-    const std::lock_guard lock(mutex_);
-    std::erase_if(slow_, [&](const auto& waiting) { return waiting.first == number; });
+    slow_.dropIf([number](const SlowAnswer& wanted) { return wanted.visit == number; });
 }
 
 bool HttpServer::step(u64 number, Visit& visit) {
@@ -181,9 +176,7 @@ void HttpServer::route(u64 number, Visit& visit) {
     if (found == routes_.end()) return respond(visit, httpRefusal(404));
     if (!found->second.slow) return respond(visit, found->second.answer());
     visit.phase = Phase::kWaiting;
-    const std::lock_guard lock(mutex_);
-    slow_.emplace_back(number, &found->second);
-    more_.notify_one();
+    slow_.add({number, &found->second, {}});
 }
 
 void HttpServer::respond(Visit& visit, const HttpAnswer& answer) {
@@ -193,29 +186,11 @@ void HttpServer::respond(Visit& visit, const HttpAnswer& answer) {
     visit.phase = Phase::kSending;
 }
 
-void HttpServer::work() {
-    std::unique_lock lock(mutex_);
-    for (;;) {
-        more_.wait(lock, [this] { return stopping_ || !slow_.empty(); });
-        if (stopping_) return;
-        const auto [number, wanted] = slow_.front();
-        slow_.pop_front();
-        lock.unlock();
-        HttpAnswer answer = wanted->answer();
-        lock.lock();
-        answers_.emplace_back(number, std::move(answer));
-        ::eventfd_write(bell_, 1);
-    }
-}
-
-bool HttpServer::takeAnswers() {
+void HttpServer::takeAnswers() {
     eventfd_t rung = 0;
     ::eventfd_read(bell_, &rung);
-    const std::lock_guard lock(mutex_);
-    for (const auto& [number, answer] : answers_)
-        if (const auto visit = visits_.find(number); visit != visits_.end()) respond(visit->second, answer);
-    answers_.clear();
-    return !stopping_;
+    for (const SlowAnswer& made : slow_.takeFinished())
+        if (const auto visit = visits_.find(made.visit); visit != visits_.end()) respond(visit->second, made.answer);
 }
 
 } // namespace skua::net

@@ -4,16 +4,14 @@
 // thread. A connection ends kHttpPatience after it began. When there are too many, a new one replaces the oldest.
 #pragma once
 
+#include <atomic>
 #include <chrono>
-#include <condition_variable>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
-#include <vector>
+#include "core/async/thread_pool.h"
 #include "core/base/types.h"
 
 namespace skua::net {
@@ -54,6 +52,12 @@ private:
         std::string bytes;    // the request, then the answer
         std::size_t done = 0; // bytes sent, then bytes discarded
     };
+    struct SlowAnswer {
+        u64 visit;
+        const Route* route;
+        HttpAnswer answer;
+        static void make(SlowAnswer& job) { job.answer = job.route->answer(); }
+    };
     HttpServer(int listening, int bell, Routes routes);
     void loop();
     void accept();
@@ -61,8 +65,7 @@ private:
     bool step(u64 number, Visit& visit); // false: the connection is to be closed
     void route(u64 number, Visit& visit);
     static void respond(Visit& visit, const HttpAnswer& answer);
-    void work();
-    bool takeAnswers(); // false: the server stops
+    void takeAnswers();
 
     const int listening_, bell_;
     const Routes routes_;
@@ -70,13 +73,10 @@ private:
     int spare_;                   // given up for a connection when the process has no descriptor left
     std::map<u64, Visit> visits_; // oldest first
     u64 lastVisit_ = 0;
+    ThreadPool<SlowAnswer> slow_;
 
-    std::mutex mutex_;
-    std::condition_variable more_;
-    std::deque<std::pair<u64, const Route*>> slow_;   // guarded by mutex_
-    std::vector<std::pair<u64, HttpAnswer>> answers_; // guarded by mutex_
-    bool stopping_ = false;                           // guarded by mutex_
-    std::vector<std::thread> threads_;
+    std::atomic<bool> stopping_ = false;
+    std::thread thread_;
 };
 
 } // namespace skua::net
