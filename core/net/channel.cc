@@ -1,5 +1,6 @@
 #include "core/net/channel.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cerrno>
@@ -48,7 +49,6 @@ Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
         const bool renewed = co_await pool_.renewKey(shown);
         if (renewed) connected = co_await connect();
     }
-    connecting_ = -1;
     if (!connected) {
         last_ = connected.error();
         retry_at_ = Monotonic{pool_.ring_.now().value + Backoff(kBackoffMin, kBackoffMax).after(failures_++)};
@@ -74,21 +74,14 @@ Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
 
 Task<Result<>> Pool::Channel::connect() {
     Ring& ring = pool_.ring_;
-    std::vector<SocketAddress> addresses;
-    if (auto number = parseAddress(to_); number) {
-        addresses.push_back(*number);
-    } else if (number.code() != Code::NotSupported) {
-        co_return Error(Code::Unavailable, number.error().detail);
-    } else {
-        const Address name = to_;
-        Result<std::vector<SocketAddress>> found = Code::Unavailable;
-        Offload::Job job = pool_.helper().run([&] { found = resolveAll(name); });
+    auto addresses = parseAll(to_);
+    if (addresses.code() == Code::NotSupported) { // a host name
+        Offload::Job job = pool_.helper().run([&] { addresses = resolveAll(to_); });
         co_await job;
-        if (!found) co_return Error(Code::Unavailable, found.error().detail);
-        addresses = std::move(*found);
     }
+    if (!addresses) co_return Error(Code::Unavailable, addresses.error().detail);
     if (pool_.stopping_) co_return Error(Code::Unavailable, "stopping");
-    Dial dial(ring, to_.text, std::move(addresses), pool_.options_.connect_ns);
+    Dial dial(ring, to_.text, std::move(*addresses), pool_.options_.connect_ns);
     Result<Peer> peer = Code::Unavailable;
     int fd = -1;
     for (bool first = true; first || dial.more(); first = false) {
@@ -149,25 +142,20 @@ Result<> Pool::Channel::received(Connection&, const FrameHeader& header, Message
     return Ok{};
 }
 
+Result<> Pool::Channel::accepts(const Message& request) const {
+    if (!open()) return last_;
+    if (const u32 spoken = connection_->peer().protocol; request.level > spoken)
+        return Error(Code::NotSupported,
+                     fmt::format("{}: the server speaks protocol {}, but this request needs {}; upgrade that server", to_.text,
+                                 spoken, request.level));
+    if (free_.empty() || connection_->full()) return Error(Code::Busy, to_.text + ": too many requests are waiting for it");
+    return Ok{};
+}
+
 Pool::Channel::Waiting::Waiting(Channel& channel, Message&& request, u64 limit_ns) : channel_(channel), limit_ns_(limit_ns) {
-    if (!channel.open()) {
-        result_.emplace(channel.last_);
-        return;
-    }
-    if (const u32 spoken = channel.connection_->peer().protocol; request.level > spoken) {
-        result_.emplace(Error(Code::NotSupported, channel.to_.text + ": the server speaks protocol " + std::to_string(spoken) +
-                                                      ", but this request needs " + std::to_string(request.level) +
-                                                      "; upgrade that server"));
-        return;
-    }
-    if (channel.free_.empty() || channel.connection_->full()) {
-        result_.emplace(Error(Code::Busy, channel.to_.text + ": too many requests are waiting for it"));
-        return;
-    }
     const u16 slot = channel.free_.back();
     channel.free_.pop_back();
     channel.slots_[slot] = this;
-    held_ = true;
     id_ = ++channel.calls_ << kSlotBits | slot;
     const Monotonic now = channel.pool_.ring_.now();
     channel.used_ = now;
@@ -176,9 +164,8 @@ Pool::Channel::Waiting::Waiting(Channel& channel, Message&& request, u64 limit_n
 }
 
 void Pool::Channel::Waiting::release() {
-    if (!held_) return;
-    held_ = false;
     const auto slot = static_cast<u16>(id_ & (kMaxOutstanding - 1));
+    if (channel_.slots_[slot] != this) return;
     channel_.slots_[slot] = nullptr;
     channel_.free_.push_back(slot);
     channel_.pool_.ring_.disarm(*this);

@@ -32,7 +32,9 @@ public:
     Monotonic used() const { return used_; }
     Monotonic opened() const { return opened_; }
 
-    // One call: sends in its constructor, co_await waits for the answer.
+    // Whether this call can be sent now.
+    Result<> accepts(const Message& request) const;
+    // One call that the channel accepts(): the constructor sends it, and co_await waits for the answer.
     class [[nodiscard]] Waiting final : Timer {
     public:
         Waiting(Channel& channel, Message&& request, u64 limit_ns);
@@ -49,7 +51,6 @@ public:
         void release();
         Channel& channel_;
         u64 id_ = 0, ticket_ = 0, limit_ns_;
-        bool held_ = false; // has a slot
         std::coroutine_handle<> waiter_;
         std::optional<Result<Message>> result_;
     };

@@ -57,8 +57,8 @@ std::span<u8> FrameParser::room() {
         case State::kBody: return {reinterpret_cast<u8*>(message_.body.data()) + filled_, message_.body.size() - filled_};
         case State::kPayload: {
             // First up to the next multiple of 64: the kernel copies ten times slower to anywhere else.
-            const std::size_t rest = whole_.size() - filled_, odd = filled_ % kFrameAlign;
-            return {whole_.data() + filled_, odd ? std::min(rest, kFrameAlign - odd) : rest};
+            const std::size_t rest = message_.payload.size() - filled_, odd = filled_ % kFrameAlign;
+            return {message_.payload.data() + filled_, odd ? std::min(rest, kFrameAlign - odd) : rest};
         }
     }
     return {};
@@ -78,7 +78,7 @@ Result<> FrameParser::arrived(std::size_t n, FrameSink& sink) {
             break;
         case State::kPayload:
             filled_ += n;
-            if (filled_ < whole_.size()) return Ok{};
+            if (filled_ < message_.payload.size()) return Ok{};
             TRY_OK(deliver(sink));
             break;
     }
@@ -121,11 +121,11 @@ Result<> FrameParser::parse(FrameSink& sink) {
 Result<> FrameParser::beginPayload(FrameSink& sink) {
     if (bodySum(message_.body) != header_.body_sum) return Error(Code::Corrupt, "a frame's body does not match its sum");
     if (header_.payload == 0) return deliver(sink);
-    whole_ = takePayload(header_.payload);
-    filled_ = std::min(end_ - begin_, whole_.size());
-    std::memcpy(whole_.data(), buffer_.data() + begin_, filled_);
+    message_.payload = takePayload(header_.payload);
+    filled_ = std::min(end_ - begin_, message_.payload.size());
+    std::memcpy(message_.payload.data(), buffer_.data() + begin_, filled_);
     begin_ += filled_;
-    if (filled_ == whole_.size()) return deliver(sink);
+    if (filled_ == message_.payload.size()) return deliver(sink);
     state_ = State::kPayload;
     return Ok{};
 }
@@ -133,14 +133,8 @@ Result<> FrameParser::beginPayload(FrameSink& sink) {
 Result<> FrameParser::deliver(FrameSink& sink) {
     state_ = State::kFrames;
     message_.kind = header_.kind;
-    if (header_.payload != 0) {
-        message_.payload = std::move(whole_);
-        message_.payload.shrink(header_.payload);
-    }
-    Message message = std::move(message_);
-    message_ = Message();
-    whole_ = Buffer();
-    return sink.received(header_, std::move(message));
+    message_.payload.shrink(header_.payload);
+    return sink.received(header_, std::exchange(message_, {}));
 }
 
 } // namespace skua::net

@@ -99,9 +99,8 @@ private:
     std::size_t begin_ = 0, end_ = 0; // of what has not been parsed
     State state_ = State::kFrames;
     FrameHeader header_;
-    Message message_;
+    Message message_;        // its payload has the padding until it is delivered
     std::size_t filled_ = 0; // of the body (kBody) or payload (kPayload)
-    Buffer whole_;           // the payload with its padding
 };
 
 } // namespace skua::net

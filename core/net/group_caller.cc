@@ -156,13 +156,11 @@ Task<Result<Age>> GroupCaller::freshAge(GroupId group, Monotonic deadline, Wait&
         const Monotonic begun = clock_.now();
         auto reply = co_await once(group, ask, sent);
         forgetSleep(deadline, begun, clock_.now());
-        if (reply && reply->error.code == Code::Ok) co_return reply->age;
+        const Error why = reply ? reply->error : reply.error();
+        if (why.code == Code::Ok) co_return reply->age;
         if (reply.code() == Code::Denied && !limits_.until_answered) co_return reply.error();
-        if (past(deadline)) {
-            // The request itself has not been sent.
-            co_return Error(Code::Unavailable, reply ? reply->error.detail : reply.error().detail);
-        }
-        const bool away = (reply ? reply->error : reply.error()).code != Code::Busy;
+        if (past(deadline)) co_return Error(Code::Unavailable, why.detail); // The request itself has not been sent.
+        const bool away = why.code != Code::Busy;
         if (away) wait.goesOn();
         const u64 least_ns = away ? wait.pause() : 0;
         co_await backOff(attempt, least_ns);
@@ -187,18 +185,15 @@ Task<Result<std::string>> GroupCaller::attempts(GroupId group, const std::string
         const Monotonic begun = clock_.now();
         auto reply = co_await once(group, request, sent);
         forgetSleep(deadline, begun, clock_.now());
-        Error why(Code::Unavailable);
+        if (reply && reply->error.code == Code::Ok) co_return std::move(reply->body.value);
+        const Error why = reply ? reply->error : reply.error();
         u64 least_ns = 0;
         if (reply) {
-            if (reply->error.code == Code::Ok) co_return std::move(reply->body.value);
             // Busy means "not looked at"; anything else is the answer.
-            if (reply->error.code != Code::Busy && reply->error.code != Code::Unavailable) co_return reply->error;
-            why = reply->error;
+            if (why.code != Code::Busy) co_return why;
             RetryAfter after;
-            if (why.code == Code::Busy && wire::decode(reply->body.value, after))
-                least_ns = std::min<u64>(after.ms, kMaxRetryAfterMs) * kMillisecond;
+            if (wire::decode(reply->body.value, after)) least_ns = std::min<u64>(after.ms, kMaxRetryAfterMs) * kMillisecond;
         } else {
-            why = reply.error();
             // After an attempt that may have been received a refusal says nothing of what became of that.
             const bool passing = why.code == Code::Unavailable || why.code == Code::OutcomeUnknown ||
                                  why.code == Code::NotLeader || why.code == Code::Busy || why.code == Code::Io ||
@@ -233,9 +228,7 @@ Task<Result<std::string>> GroupCaller::run(GroupId group, std::string body, bool
             id = RequestId{++lastRequest_};
             unanswered_.insert(id.value);
         }
-        Sent sent;
-        sent.waits = waits;
-        sent.level = level;
+        Sent sent{.waits = waits, .level = level};
         auto reply = co_await attempts(group, body, id, deadline, sent);
         unanswered_.erase(id.value);
         if (reply) co_return reply;

@@ -36,6 +36,7 @@ Task<Result<Message>> Pool::call(Address to, Message request, u64 limit_ns) {
             limit_ns = spent < limit_ns ? limit_ns - spent : 1;
         }
     }
+    CO_TRY_OK(channel->accepts(request));
     // A local server reads the payload from our memory (payloads.h), so it is kept until the call ends.
     const Buffer lent = request.payload;
     Channel::Waiting answer(*channel, std::move(request), limit_ns);

@@ -87,9 +87,8 @@ std::string nameOf(const Hello& h) { return std::string(h.name, strnlen(h.name, 
 
 // Whatever it says ends up in messages and logs.
 bool printable(const std::string& name) {
-    for (char c : name)
-        if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) return false;
-    return !name.empty() && name.size() <= kMaxPeerName;
+    const auto control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
+    return !name.empty() && name.size() <= kMaxPeerName && std::ranges::none_of(name, control);
 }
 
 u64 rest(Ring& ring, Monotonic deadline) {
@@ -241,12 +240,7 @@ Task<Result<Peer>> openHandshake(Ring& ring, int fd, const Credentials& mine, Ad
     if (tls.code() == Code::NotSupported) co_return tls.error();
     if (!tls) co_return Error(Code::Unavailable, where.text + ": " + tls.error().detail);
 
-    Peer peer;
-    peer.tls = std::move(*tls);
-    peer.role = Role::kServer;
-    peer.name = nameOf(theirs);
-    peer.address = where;
-    peer.protocol = protocol;
+    Peer peer{.role = Role::kServer, .name = nameOf(theirs), .address = where, .protocol = protocol, .tls = std::move(*tls)};
     co_return peer;
 }
 

@@ -48,14 +48,10 @@ Result<MacKey> keyFrom(Values& values, const std::string& name, const std::strin
     return key;
 }
 
-Error failed(const std::string& path, const char* what) {
-    return Error(fromErrno(errno), path + ": " + what + " (" + std::strerror(errno) + ")");
-}
-
 // Values of a key file come from that file alone, never from the environment.
 Result<Values> readSecret(const std::string& path) {
     const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (fd < 0) return failed(path, "the key cannot be read");
+    if (fd < 0) return Error(fromErrno(errno), path + ": the key cannot be read (" + std::strerror(errno) + ")");
     struct stat st;
     char text[4096];
     const bool known = ::fstat(fd, &st) == 0;
@@ -115,10 +111,8 @@ Result<bool> switchFrom(const Values& values, const std::string& name, const std
 std::string tlsLine(bool demanded) { return demanded ? "tls = yes\n" : ""; }
 
 bool goodName(std::string_view name) {
-    if (name.empty() || name.size() > kMaxPeerName) return false;
-    for (char c : name)
-        if (static_cast<unsigned char>(c) <= 0x20 || c == 0x7f || c == '/') return false;
-    return true;
+    const auto allowed = [](unsigned char c) { return c > 0x20 && c != 0x7f && c != '/'; };
+    return !name.empty() && name.size() <= kMaxPeerName && std::ranges::all_of(name, allowed);
 }
 
 } // namespace

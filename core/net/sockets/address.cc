@@ -55,13 +55,14 @@ Result<std::vector<SocketAddress>> lookUp(const Address& address, int flags) {
 } // namespace
 
 Result<SocketAddress> parseAddress(const Address& address) {
-    TRY(const auto all, lookUp(address, AI_NUMERICHOST));
+    TRY(const auto all, parseAll(address));
     return all.front();
 }
 Result<SocketAddress> resolveAddress(const Address& address) {
-    TRY(const auto all, lookUp(address, 0));
+    TRY(const auto all, resolveAll(address));
     return all.front();
 }
+Result<std::vector<SocketAddress>> parseAll(const Address& address) { return lookUp(address, AI_NUMERICHOST); }
 Result<std::vector<SocketAddress>> resolveAll(const Address& address) { return lookUp(address, 0); }
 
 Result<> checkRegistry(const std::vector<std::string>& flag, const Config& config) {

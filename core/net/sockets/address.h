@@ -21,6 +21,7 @@ struct SocketAddress {
 
 // Numbers only; NotSupported: a well-formed name, which resolve() may know. Invalid: neither.
 Result<SocketAddress> parseAddress(const Address& address);
+Result<std::vector<SocketAddress>> parseAll(const Address& address); // the same, as a list like that of resolveAll()
 // Asks the resolver too: blocks, so on an offload thread. The first address of the name, or all, in the order to try them.
 Result<SocketAddress> resolveAddress(const Address& address);
 Result<std::vector<SocketAddress>> resolveAll(const Address& address);

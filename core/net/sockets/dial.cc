@@ -17,11 +17,10 @@ Task<Result<int>> Dial::next() {
     TaskGroup attempts;
     const std::vector<SocketAddress> all = left_;
     for (std::size_t i = 0; i < all.size() && won_ < 0 && !cancelled_; i++) {
-        running_++;
         attempts.spawn(attempt(all[i]));
         const bool last = i + 1 == all.size();
         const u64 end = ring_.now().value + kStart;
-        while (won_ < 0 && running_ > 0) {
+        while (won_ < 0 && !open_.empty()) {
             const u64 now = ring_.now().value;
             if (!last && now >= end) break;
             Event::Waiter changed(changed_, last ? nullptr : &ring_, last ? 0 : end - now);
@@ -51,7 +50,6 @@ Task<> Dial::attempt(SocketAddress to) {
     if (!late) std::erase_if(left_, [&](const SocketAddress& a) { return a.text() == to.text(); });
     if (result < 0 && !late && why_.empty())
         why_ = kernelError(result, several_ ? name_ + " (" + to.text().text + ")" : name_).detail;
-    running_--;
     changed_.pulse();
 }
 

@@ -37,7 +37,6 @@ private:
     const u64 limit_ns_;
     bool cancelled_ = false;
     int won_ = -1;
-    std::size_t running_ = 0;
     std::set<int> open_; // connecting
     Event changed_;
     std::string why_; // the first failure
