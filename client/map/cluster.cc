@@ -23,14 +23,12 @@ Cluster::Cluster(Clock& clock, net::Transport& transport, std::vector<std::strin
 }
 
 void Cluster::start() {
-    if (started_) return;
-    started_ = true;
+    if (std::exchange(started_, true)) return;
     tasks_.spawn(follow());
     tasks_.spawn(hint());
 }
 
 void Cluster::stop() {
-    stopping_ = true;
     stop_.set();
     wake_.set();
     arrived_.set();
@@ -40,7 +38,7 @@ Task<> Cluster::stopped() { (void)co_await tasks_.all(); }
 
 Task<Result<>> Cluster::waitForMap(u64 limit_ns) {
     const u64 end = clock_.now().value + limit_ns;
-    while (!known() && !stopping_) {
+    while (!known() && !stop_.isSet()) {
         const u64 now = clock_.now().value;
         if (now >= end) {
             std::string tried;
@@ -60,7 +58,7 @@ Task<Result<>> Cluster::ask(registry::MapClient::Wish wish) {
     net::GroupCaller& caller = wish.wait ? poller_ : caller_;
     auto reply = co_await maps_.ask(caller, map_, wish);
     if (!reply) {
-        if (registryAway && !stopping_) registryAway();
+        suspect(kRegistryGroup);
         co_return reply.error();
     }
     install(std::move(*reply));
@@ -88,21 +86,15 @@ void Cluster::install(registry::MapClient::News reply) {
                          (!reply.map->complete() || reply.map->shards < map_.shards);
     if (reply.map && !forgets && (!known() || reply.map->version > map_.version)) {
         map_ = std::move(*reply.map);
-        addresses_.clear();
         groups_.clear();
-        std::map<u32, const registry::ServerRow*> servers;
-        for (auto& s : map_.servers) {
-            addresses_[s.id.value] = s.address;
-            servers[s.id.value] = &s;
-        }
         for (auto& g : map_.groups)
             for (const raft::Member& m : g.members)
-                if (auto a = addresses_.find(m.server.value); a != addresses_.end()) groups_[g.id.value].push_back(a->second);
+                if (const auto* server = registry::rowWithId(map_.servers, m.server))
+                    groups_[g.id.value].push_back(server->address);
         // The registry may have moved since to another one of these.
         auto& registries = groups_[kRegistryGroup.value];
         for (auto& s : map_.servers)
-            if (s.role == registry::ServerRole::kRegistry &&
-                std::find(registries.begin(), registries.end(), s.address) == registries.end())
+            if (s.role == registry::ServerRole::kRegistry && std::ranges::count(registries, s.address) == 0)
                 registries.push_back(s.address);
         std::map<u32, Service> now;
         for (auto& d : map_.disks) {
@@ -117,10 +109,9 @@ void Cluster::install(registry::MapClient::News reply) {
             s.state = d.state;
             s.incarnation = d.incarnation;
             s.address = {};
-            if (auto server = servers.find(d.server.value); server != servers.end()) {
-                s.address = server->second->address;
-                s.domain = server->second->domain;
-                if (s.domain.empty()) s.domain = server->second->name;
+            if (const auto* server = registry::rowWithId(map_.servers, d.server)) {
+                s.address = server->address;
+                s.domain = server->domain.empty() ? server->name : server->domain;
             }
         }
         services_ = std::move(now);
@@ -143,41 +134,33 @@ void Cluster::install(registry::MapClient::News reply) {
 Task<> Cluster::follow() {
     Backoff pauses(100 * kMillisecond, 2 * kSecond);
     u64 not_kept = 0;
-    while (!stopping_) {
+    while (!stop_.isSet()) {
         const registry::MapClient::Wish wish{.wait = known(), .hints = !known()};
         const registry::MapVersion before = map_.version;
         const u64 asked = clock_.now().value;
         auto answer = co_await ask(wish);
-        if (stopping_) break;
+        if (stop_.isSet()) break;
         // The member has too many waiting clients, or too many to tell of a change. Each comes back after a time of its own.
         not_kept = answer && map_.version == before && clock_.now().value < asked + kSecond ? not_kept + 1 : 0;
-        if (wish.wait && (not_kept > 1 || answer.code() == Code::Busy)) {
-            auto own = stop_.wait(clock_, kSecond + anyMember_.first % kCrowdSpreadsOver);
-            (void)co_await own;
-            continue;
-        }
-        if (answer) {
-            pauses.reset();
-            // A registry that answers a waiting question at once must not be asked in a tight loop.
-            auto breath = stop_.wait(clock_, 20 * kMillisecond);
-            (void)co_await breath;
-            continue;
-        }
-        auto waiting = stop_.wait(clock_, pauses.next());
+        u64 pause = 20 * kMillisecond; // A registry that answers a waiting question at once must not be asked in a tight loop.
+        if (wish.wait && (not_kept > 1 || answer.code() == Code::Busy)) pause = kSecond + anyMember_.first % kCrowdSpreadsOver;
+        else if (answer) pauses.reset();
+        else pause = pauses.next();
+        auto waiting = stop_.wait(clock_, pause);
         (void)co_await waiting;
     }
 }
 
 Task<> Cluster::hint() {
-    while (!stopping_) {
+    while (!stop_.isSet()) {
         auto waiting = wake_.wait(clock_, kHintEvery);
         const bool woken = co_await waiting;
-        if (stopping_) break;
+        if (stop_.isSet()) break;
         wake_.reset();
         if (!woken && !inUse()) continue;
         const registry::MapClient::Wish wish{.hints = true};
         (void)co_await ask(wish);
-        if (stopping_) break;
+        if (stop_.isSet()) break;
         auto pause = stop_.wait(clock_, kHintPause);
         (void)co_await pause;
     }
@@ -215,8 +198,7 @@ std::vector<net::Address> Cluster::membersOf(GroupId group) {
     if (auto known = groups_.find(group.value); known != groups_.end()) members = known->second;
     if (group == kRegistryGroup)
         for (auto& a : registry_)
-            if (std::find(members.begin(), members.end(), a) == members.end())
-                members.insert(moved_ ? members.begin() : members.end(), a);
+            if (std::ranges::count(members, a) == 0) members.insert(moved_ ? members.begin() : members.end(), a);
     for (auto& [id, hint] : serverHints_)
         if (std::find(hint.leads.begin(), hint.leads.end(), group) != hint.leads.end())
             if (auto at = std::find(members.begin(), members.end(), addressOf(ServerId{id})); at != members.end())
@@ -234,13 +216,13 @@ std::vector<net::Address> Cluster::AnyMember::membersOf(GroupId group) {
 }
 
 net::Address Cluster::addressOf(ServerId server) {
-    auto found = addresses_.find(server.value);
-    return found == addresses_.end() ? net::Address{} : found->second;
+    const auto* row = registry::rowWithId(map_.servers, server);
+    return row ? row->address : net::Address{};
 }
 
 void Cluster::suspect(GroupId group) {
     if (group != kRegistryGroup) suspectMap();
-    else if (registryAway && !stopping_) registryAway();
+    else if (registryAway && !stop_.isSet()) registryAway();
 }
 
 } // namespace skua::client

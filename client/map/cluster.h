@@ -102,13 +102,12 @@ private:
     net::GroupCaller caller_, poller_;
     registry::MapClient maps_{clock_};
     registry::ClusterMap map_;
-    std::map<u32, net::Address> addresses_; // by server
     std::map<u32, std::vector<net::Address>> groups_;
     std::map<u32, Service> services_;
     std::map<u32, registry::ServerHint> serverHints_;
     BlockServiceId lastDisk_; // the highest that a map had
     u64 edition_ = 0;
-    bool stopping_ = false, started_ = false;
+    bool started_ = false;
     bool moved_ = false;     // registry_ is newer than the map
     Monotonic used_, asked_; // services() last called; hints last heard
     Event arrived_, wake_, stop_;

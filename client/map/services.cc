@@ -43,11 +43,7 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
         if (!service || service->address.text.empty())
             co_return Error(Code::Unavailable, "block service " + std::to_string(id.value) + " is not in the map");
         const net::Address to = service->address;
-        net::Message message;
-        message.kind = net::Kind::kBlocks;
-        message.body = body;
-        message.level = level;
-        message.payload = payload;
+        net::Message message{net::Kind::kBlocks, body, payload, level};
         const Monotonic sent = clock_.now();
         if (sent.value >= end) co_return Error(Code::Busy, "block service " + std::to_string(id.value) + " stayed too busy");
         Task<Result<net::Message>> asking = transfer ? transfers_.call(*transfer, to, std::move(message), limit_ns)
@@ -108,8 +104,7 @@ void Services::failed(BlockServiceId service, Monotonic since, bool refused_conn
     }
     h.failed = clock_.now();
     h.refuses = refused_connection;
-    const u64 pause = Backoff(kProbeFirst, kProbeMost).after(h.failures);
-    h.failures++;
+    const u64 pause = Backoff(kProbeFirst, kProbeMost).after(h.failures++);
     h.probe_at = Monotonic{clock_.now().value + pause};
     candidatesEdition_ = ~0ull;
     if (h.failures == 1) {
@@ -157,9 +152,7 @@ Task<> Services::probe(BlockServiceId service) {
 }
 
 void Services::startProbe(BlockServiceId service, Health& h) {
-    if (h.probing) return;
-    h.probing = true;
-    background_.spawn(probe(service));
+    if (!std::exchange(h.probing, true)) background_.spawn(probe(service));
 }
 
 bool Services::away(BlockServiceId service) {
@@ -185,8 +178,7 @@ void Services::giveUp(BlockServiceId service) {
 
 bool Services::lost(BlockServiceId service) {
     const Service* s = cluster_.service(service);
-    if (!s) return cluster_.wasRemoved(service);
-    return s->lost();
+    return s ? s->lost() : cluster_.wasRemoved(service);
 }
 
 void DiskWait::waits(const std::string& missing) {
@@ -218,16 +210,12 @@ bool Services::doubtful(BlockServiceId service) {
     const Service* s = cluster_.service(service);
     if (!s || s->address.text.empty()) return true;
     const bool down = !s->up || s->lost();
-    auto found = health_.find(service.value);
-    if (found != health_.end()) {
-        Health& h = found->second;
-        if (h.failures != 0) {
-            if (clock_.now().value >= h.probe_at.value) startProbe(service, h);
-            return true;
-        }
-        if (down && h.answered.value != 0 && clock_.now().value - h.answered.value < kTrustAnswer) return false;
-    }
-    return down;
+    const auto found = health_.find(service.value);
+    if (found == health_.end()) return down;
+    Health& h = found->second;
+    if (h.failures == 0) return down && (h.answered.value == 0 || clock_.now().value - h.answered.value >= kTrustAnswer);
+    if (clock_.now() >= h.probe_at) startProbe(service, h);
+    return true;
 }
 
 const std::vector<Candidate>& Services::candidates() {
@@ -244,29 +232,20 @@ const std::vector<Candidate>& Services::candidates() {
     };
     candidatesUntil_ = {now + (std::ranges::any_of(health_, troubled) ? kSecond : kMinute)};
     candidates_.clear();
+    std::map<std::string_view, u64> room; // by failure domain
     for (const auto& [id, s] : all) {
-        Candidate c;
-        c.service = s.id;
-        c.domain = s.domain;
-        c.free = std::max(s.free, kTriedAnyway);
-        c.disk_class = s.disk_class;
+        Candidate c{.service = s.id, .domain = s.domain, .free = std::max(s.free, kTriedAnyway), .disk_class = s.disk_class};
         c.writable = s.state == registry::DiskState::kUp && !doubtful(s.id);
+        u64 said = s.free;
         if (auto h = health_.find(id); h != health_.end()) {
             if (h->second.takesNothing(now)) c.writable = false;
             else if (h->second.refused_until.value > now) c.free = std::min(c.free, h->second.refused_bytes - 1);
+            if (h->second.room_until > cluster_.hintsHeard()) said = std::min(said, h->second.room);
         }
+        if (c.writable) room[s.domain] = std::max(room[s.domain], std::min(c.free, std::max(said, kTriedUnsaid)));
         candidates_.push_back(std::move(c));
     }
     placer_ = Placer(candidates_);
-    std::map<std::string_view, u64> room;
-    for (const Candidate& c : candidates_)
-        if (c.writable) {
-            u64 said = all.at(c.service.value).free;
-            if (const auto h = health_.find(c.service.value); h != health_.end() && h->second.room_until > cluster_.hintsHeard())
-                said = std::min(said, h->second.room);
-            said = std::max(said, kTriedUnsaid);
-            room[c.domain] = std::max(room[c.domain], std::min(c.free, said));
-        }
     roomByDomain_.clear();
     for (const auto& [domain, bytes] : room) roomByDomain_.push_back(bytes);
     std::sort(roomByDomain_.begin(), roomByDomain_.end(), std::greater<>());

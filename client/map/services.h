@@ -127,7 +127,6 @@ public:
     TaskGroup& background() { return background_; }
     Random& random() { return random_; }
     Clock& clock() { return clock_; }
-    Cluster& cluster() { return cluster_; }
 
     struct Stats {
         u64 failures = 0, degraded = 0, left_out = 0;
