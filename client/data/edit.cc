@@ -282,10 +282,7 @@ Task<Result<Attributes>> editFile(Client& client, Edit edit, Sent* sent) {
     Sent unasked;
     Editor editor(client, edit, sent ? *sent : unasked);
     auto done = co_await editor.run();
-    if (!done) {
-        const NewId id = editor.id();
-        (void)co_await client.giveUp(id);
-    }
+    if (!done) co_await client.giveUp(editor.id());
     co_return done;
 }
 

@@ -77,7 +77,7 @@ void Folds::edited(const shard::EditContent::Reply& reply, const Policy& policy)
     const InodeId inode = reply.attributes.inode;
     const bool crowded = reply.fullest_window >= kCrowdedWindow || reply.patched_pages >= kCrowdedFile;
     const bool wanted = crowded || (reply.patched_pages > kPagesThatMayStay && files_.size() < kMostFilesToFold);
-    if (stopping_ || (!wanted && !files_.contains(inode))) return;
+    if (stopping() || (!wanted && !files_.contains(inode))) return;
     File& file = files_[inode];
     file.policy = policy;
     file.idle_at = {client_.clock.now().value + kIdleAfter};
@@ -90,11 +90,6 @@ void Folds::edited(const shard::EditContent::Reply& reply, const Policy& policy)
 Task<> Folds::makeRoom(InodeId inode, Policy policy) {
     File file{.policy = std::move(policy), .idle_at = {}, .not_before = {}, .failures = 1}; // other folds may be under way
     (void)co_await foldSome(inode, file, false);
-}
-
-void Folds::stop() {
-    stopping_ = true;
-    work_.set();
 }
 
 Task<Result<>> Folds::listWindows(InodeId inode, File& file, bool idle) {
@@ -137,7 +132,7 @@ Task<Result<bool>> Folds::foldSome(InodeId inode, File& file, bool idle) {
     if (folded.code() == Code::Conflict && offsets.size() > 1)
         for (const u64 offset : offsets) {
             folded = co_await foldWindow(client_, inode, file.policy, offset);
-            if (!folded || stopping_) break;
+            if (!folded || stopping()) break;
         }
     if (!folded) file.windows.clear();
     CO_TRY_OK(folded);
@@ -147,9 +142,9 @@ Task<Result<bool>> Folds::foldSome(InodeId inode, File& file, bool idle) {
 
 // Files take turns, so that a large one does not hold up the others.
 Task<> Folds::run() {
-    while (!stopping_ && !files_.empty()) {
+    while (!stopping() && !files_.empty()) {
         bool worked = false;
-        for (auto at = files_.begin(); at != files_.end() && !stopping_;) {
+        for (auto at = files_.begin(); at != files_.end() && !stopping();) {
             const InodeId inode = at->first;
             File& file = at++->second;
             const Monotonic now = client_.clock.now();

@@ -24,7 +24,7 @@ public:
     void edited(const shard::EditContent::Reply& reply, const Policy& policy);
     // The shard has refused a patch, because the file has too many. Folds its fullest window now.
     Task<> makeRoom(InodeId inode, Policy policy);
-    void stop();
+    void stop() { work_.set(); }
 
 private:
     struct File {
@@ -36,14 +36,15 @@ private:
         std::vector<shard::PatchedWindow> windows{};
         u32 pages = 0; // of the file, as last heard and less those folded since
     };
+    bool stopping() const { return work_.isSet(); }
     Task<> run();
     Task<Result<bool>> foldSome(InodeId inode, File& file, bool idle); // false: nothing was due
     Task<Result<>> listWindows(InodeId inode, File& file, bool idle);
 
     Client& client_;
     std::map<InodeId, File> files_;
-    bool running_ = false, stopping_ = false;
-    Event work_;
+    bool running_ = false;
+    Event work_; // pulses when a file becomes crowded, and is set by stop()
 };
 
 } // namespace skua::client

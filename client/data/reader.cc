@@ -75,14 +75,14 @@ void layOver(const std::vector<Patch>& patches, u64 offset, std::vector<Buffer>&
 struct FileReader::Chunk {
     struct Part {
         Row row;
-        std::vector<Buffer> cells;
+        std::vector<Buffer> cells{};
     };
-    explicit Chunk(Client& c) : client(c) {}
+    Chunk(Client& c, const SpanRecord& of, u64 from, u64 to) : client(c), span(of), begin(from), end(to) {}
     ~Chunk() { client.readAheadBudget.give(budget); }
 
     Client& client;
     SpanRecord span;
-    u64 begin = 0, end = 0; // of the file
+    u64 begin, end; // of the file
     std::vector<Part> parts;
     bool started = false;
     Error error;
@@ -128,17 +128,9 @@ struct FileReader::Chunk {
         for (u32 b = 0; b < ranges.size(); b++)
             for (u32 from = ranges[b].from; from < ranges[b].to;) {
                 const u32 to = std::min(ranges[b].to, from / kMaxPiece * kMaxPiece + kMaxPiece);
-                auto same =
-                    std::find_if(parts.begin(), parts.end(), [&](const Part& p) { return p.row.from == from && p.row.to == to; });
-                if (same == parts.end()) {
-                    parts.emplace_back();
-                    same = parts.end() - 1;
-                    same->row.span = span;
-                    same->row.key = key;
-                    same->row.from = from;
-                    same->row.to = to;
-                    same->row.until = until;
-                }
+                auto same = std::ranges::find_if(parts, [&](const Part& p) { return p.row.from == from && p.row.to == to; });
+                if (same == parts.end())
+                    same = parts.insert(same, Part{{.span = span, .key = key, .from = from, .to = to, .until = until}});
                 same->row.want |= 1ull << b;
                 from = to;
             }
@@ -150,7 +142,6 @@ FileReader::FileReader(Client& client, shard::Open::Reply opened)
     layout_.take(std::move(opened.spans), std::move(opened.patches));
     if (inline_) inlineBuffer_ = Buffer::copyOf(inline_->value);
 }
-FileReader::~FileReader() = default;
 
 bool FileReader::follow(const Attributes& now, const std::vector<Patch>& patches) {
     if (inline_ || patches.empty() || now.content != content() || now.generation.value != generation().value + 1) return false;
@@ -234,19 +225,11 @@ std::shared_ptr<FileReader::Chunk> FileReader::knownChunk(const SpanRecord& span
 // The whole stripes around `offset` of a span: the unit of sequential reading. Known ones are found again.
 std::shared_ptr<FileReader::Chunk> FileReader::chunkAt(const SpanRecord& span, u64 offset) {
     if (auto known = knownChunk(span, offset)) return known;
-    auto chunk = std::make_shared<Chunk>(client_);
-    chunk->span = span;
     const u64 stripe = static_cast<u64>(span.geometry.cell) * span.geometry.data;
     const u64 unit = stripe * std::max(1u, kMaxPiece / span.geometry.cell);
     const u64 begin = span.origin() + (offset - span.origin()) / unit * unit;
-    chunk->begin = std::max(begin, span.offset);
-    chunk->end = std::min({begin + unit, span.end(), size()});
-    chunks_.push_back(chunk);
-    return chunk;
-}
-
-void FileReader::forget(u64 before) {
-    chunks_.remove_if([&](auto& c) { return c->end <= before; });
+    const u64 end = std::min({begin + unit, span.end(), size()});
+    return chunks_.emplace_back(std::make_shared<Chunk>(client_, span, std::max(begin, span.offset), end));
 }
 
 // Starts the chunks of [from, to), as far as spans are known and the budget of all readers goes. Beyond kAheadAtOnce, it starts
@@ -305,12 +288,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
         std::shared_ptr<Chunk> chunk = knownChunk(*span, offset);
         const bool whole = offset == 0 && readAheadMost_ > 0 && size() <= std::min(kWholeFile, kWholeFileTimes * n);
         if (!chunk && (streak_ > 0 || n >= stripe || whole)) chunk = chunkAt(*span, offset);
-        if (!chunk) {
-            chunk = std::make_shared<Chunk>(client_);
-            chunk->span = *span;
-            chunk->begin = offset;
-            chunk->end = offset + n;
-        }
+        if (!chunk) chunk = std::make_shared<Chunk>(client_, *span, offset, offset + n);
         if (!chunk->started) {
             chunk->budget = chunk->end - chunk->begin;
             client_.readAheadBudget.take(chunk->budget);
@@ -322,8 +300,7 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
         if (chunk->missing != 0) {
             // Blocks that were not where the span says: it may have moved. Those that have not are bad.
             const SpanRecord before = chunk->span;
-            const u64 missing = chunk->missing;
-            chunk->missing = 0;
+            const u64 missing = std::exchange(chunk->missing, 0);
             auto loaded = co_await loadSpans(before.offset, true);
             if (const SpanRecord* now = layout_.spanAt(before.offset); loaded && now)
                 for (u32 i = 0; i < before.blocks.size() && i < now->blocks.size(); i++)
@@ -378,9 +355,8 @@ Task<Result<std::vector<Buffer>>> FileReader::some(u64 offset, u64 length, u64 a
 
 Task<Result<std::vector<Buffer>>> FileReader::pieces(u64 offset, u64 length, const Gone* gone) {
     std::vector<Buffer> out;
-    if (offset >= size()) co_return out;
+    if (offset >= size() || length == 0) co_return out;
     length = std::min(length, size() - offset);
-    if (length == 0) co_return out;
     if (inline_) {
         const u64 have = inlineBuffer_.size();
         if (offset < have) out.push_back(inlineBuffer_.slice(offset, std::min(length, have - offset)));
@@ -414,7 +390,7 @@ Task<Result<std::vector<Buffer>>> FileReader::pieces(u64 offset, u64 length, con
     }
     // What lies a little behind may still be asked for by a read that is out of order.
     if (end == size()) release();
-    else forget(end > kOutOfOrder ? end - kOutOfOrder : 0);
+    else chunks_.remove_if([&](auto& c) { return c->end + kOutOfOrder <= end; });
     co_return out;
 }
 

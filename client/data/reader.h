@@ -29,7 +29,6 @@ namespace skua::client {
 class FileReader {
 public:
     FileReader(Client& client, shard::Open::Reply opened);
-    ~FileReader();
     FileReader(const FileReader&) = delete;
 
     const Attributes& attributes() const { return attributes_; }
@@ -70,7 +69,6 @@ private:
     void startChunk(std::shared_ptr<Chunk> chunk, Monotonic until);
     static Task<> runChunk(std::shared_ptr<Chunk> chunk);
     void readAhead(u64 from, u64 to);
-    void forget(u64 before);
 
     Client& client_;
     Attributes attributes_;

@@ -65,12 +65,7 @@ Task<bool> isRight(const RowJob& job, const BlockRef& ref, const Services::Answe
 Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
     const BlockRef ref = job->row.span.blocks[index];
     Services& services = job->client.services;
-    blocks::ReadBlock request;
-    request.service = ref.service;
-    request.id = ref.id;
-    request.offset = job->row.from;
-    request.length = job->length();
-    request.key = job->row.key;
+    const blocks::ReadBlock request{ref.service, ref.id, job->row.from, job->length(), job->row.key};
     const u64 bit = 1ull << index;
     Transfer transfer(services.transfers(), Way::kRead, ref.service, job->ticket, job->length());
     transfer.unwanted = [&] { return job->unwanted() || job->late & bit; };
@@ -87,22 +82,17 @@ Task<> askBlock(std::shared_ptr<RowJob> job, u32 index) {
     }
     if (job->over) co_return;
     job->late &= ~bit;
-    if (answer) {
-        if (right) {
-            job->cells[index] = answer->payload;
-            job->good |= bit;
-        } else {
-            log::warn("wrong bytes service={} content={} block={} offset={}", ref.service.value, ref.id.content.value, index,
-                      job->row.from);
-            services.reportBad(ref.service, ref.id);
-            job->bad |= bit;
-            job->wrong = true;
-        }
-    } else if (answer.code() == Code::Expired) {
+    if (answer && !right)
+        log::warn("wrong bytes service={} content={} block={} offset={}", ref.service.value, ref.id.content.value, index,
+                  job->row.from);
+    const Code code = answer && !right ? Code::Corrupt : answer.code();
+    if (code == Code::Ok) {
+        job->cells[index] = answer->payload;
+        job->good |= bit;
+    } else if (code == Code::Expired) {
         job->asked &= ~bit; // it was not sent, and may be needed after all
     } else {
         job->bad |= bit;
-        const Code code = answer.code();
         if (code == Code::Corrupt) {
             services.reportBad(ref.service, ref.id);
             job->wrong = true;
@@ -230,9 +220,9 @@ Task<Result<>> gather(std::shared_ptr<RowJob> job) {
     co_return Ok{};
 }
 
-Task<Result<>> decodeRow(RowJob& job, u32 data, u32 parity) {
-    const u64 lost = job.row.want & ~job.good;
-    if (data == 1) {
+Task<Result<>> decodeRow(RowJob& job, u64 lost) {
+    const Geometry& g = job.row.span.geometry;
+    if (g.data == 1) {
         job.cells[0] = job.cells[static_cast<u32>(std::countr_zero(job.good))];
         co_return Ok{};
     }
@@ -243,8 +233,8 @@ Task<Result<>> decodeRow(RowJob& job, u32 data, u32 parity) {
     }
     bool right = false;
     std::function<void()> decode = [&] {
-        right = Erasure::of(data, parity).decode(job.good, lost, cells.data(), job.length()) &&
-                computedRight(job.row.span.geometry, job.good, lost, cells.data(), job.length());
+        right = Erasure::of(g.data, g.parity).decode(job.good, lost, cells.data(), job.length()) &&
+                computedRight(g, job.good, lost, cells.data(), job.length());
     };
     co_await computeOn(job.client.loops, job.length(), std::move(decode));
     if (!right) co_return Error(Code::Corrupt, "this machine has computed missing bytes wrongly; test its memory");
@@ -271,9 +261,8 @@ u64 blocksFor(Client& client, const Row& row, u64 bytes) {
 }
 
 Task<Result<RowCells>> fetchRow(Client& client, Row row) {
-    const u32 data = row.span.geometry.data, parity = row.span.geometry.parity;
     auto job = std::make_shared<RowJob>(client, std::move(row));
-    if (job->blocks() != data + parity || job->blocks() > 64)
+    if (job->blocks() != job->row.span.geometry.blocks() || job->blocks() > 64)
         co_return Error(Code::Corrupt, "a span whose blocks do not fit its scheme");
     // Those that were waited for in vain are not asked again by everybody: they are being probed.
     if (tooFewLeft(client, job->row.span, &Services::away)) co_return Error(Code::Unavailable, "too few block servers respond");
@@ -281,16 +270,13 @@ Task<Result<RowCells>> fetchRow(Client& client, Row row) {
     const auto gathered = co_await gather(job);
     job->over = true;
     CO_TRY_OK(gathered);
-    if ((job->row.want & ~job->good) != 0) {
+    const u64 lost = job->row.want & ~job->good;
+    if (lost != 0) {
         client.services.stats.degraded++;
-        CO_TRY_OK(co_await decodeRow(*job, data, parity));
+        CO_TRY_OK(co_await decodeRow(*job, lost));
     }
     // Who still waits for a silent service must not keep the cells of the others in memory.
-    RowCells got;
-    got.missing = job->missing;
-    got.computed = job->row.want & ~job->good;
-    got.sources = job->good;
-    got.cells = std::move(job->cells);
+    RowCells got{.cells = std::move(job->cells), .missing = job->missing, .computed = lost, .sources = job->good};
     for (u32 i = 0; i < got.cells.size(); i++)
         if (!(job->row.want & 1ull << i)) got.cells[i] = Buffer();
     co_return got;

@@ -16,11 +16,11 @@ namespace skua::client {
 struct Row {
     SpanRecord span; // not a hole
     ReadKey key{};
-    u32 from = 0, to = 0;           // of every block: whole pages, at most kMaxPiece apart, within the blocks
-    u64 want = 0;                   // bit i: data block i
-    u64 first = 0;                  // the blocks to begin with, from blocksFor(); 0: fetchRow() chooses
-    Monotonic until{~0ull};         // from then on, servers that have failed are not waited for
-    std::function<bool()> unwanted; // may be empty; once it is true, no further request is sent
+    u32 from = 0, to = 0;             // of every block: whole pages, at most kMaxPiece apart, within the blocks
+    u64 want = 0;                     // bit i: data block i
+    u64 first = 0;                    // the blocks to begin with, from blocksFor(); 0: fetchRow() chooses
+    Monotonic until{~0ull};           // from then on, servers that have failed are not waited for
+    std::function<bool()> unwanted{}; // may be empty; once it is true, no further request is sent
 };
 struct RowCells {
     std::vector<Buffer> cells;     // by block; those wanted are there, every page checked or decoded from checked ones

@@ -83,15 +83,16 @@ void SpanJob::lay(std::span<const u8> bytes, const Buffer& owner) {
     }
 }
 
-bool SpanJob::read(const StripeRead& from, u64 at) {
+u32 SpanJob::read(const StripeRead& from, u64 at) {
+    if (!chosen || !client.coder) return 0;
     const u32 cell = geometry.cell, stripe = cell * geometry.data;
-    CHECK(chosen && client.coder && filled % stripe == 0);
+    CHECK(filled % stripe == 0);
     const u32 s = filled / stripe;
-    if (room() < stripe || !head.empty() || static_cast<u64>(s + 1) * cell > blocks[0].bytes.size()) return false;
+    if (room() < stripe || !head.empty() || static_cast<u64>(s + 1) * cell > blocks[0].bytes.size()) return 0;
     filled += stripe;
     sealed = s + 1;
     giveToCoder(s * cell, cell, from, at);
-    return true;
+    return stripe;
 }
 
 void SpanJob::giveToCoder(u32 block_offset, u32 cell, const StripeRead& from, u64 at) {
@@ -147,7 +148,7 @@ void SpanJob::encode(u32 block_offset, u32 cell) {
 // Stripes end in any order.
 void SpanJob::encoded(u32 block_offset, u32 cell) {
     encodedTo_ = std::max(encodedTo_, block_offset + cell);
-    for (auto& b : blocks) b.ready = sealing.empty() ? encodedTo_ : std::min(encodedTo_, *sealing.begin());
+    ready = sealing.empty() ? encodedTo_ : std::min(encodedTo_, *sealing.begin());
     changed.pulse();
 }
 
@@ -191,7 +192,7 @@ void SpanJob::complete() {
     changed.pulse();
 }
 
-u64 SpanJob::blockSum(u32 index) const { return plainSum(blocks[index].plain.data(), blocks[index].ready / kPage * sizeof(u64)); }
+u64 SpanJob::blockSum(u32 index) const { return plainSum(blocks[index].plain.data(), ready / kPage * sizeof(u64)); }
 
 std::string SpanJob::diskClass() const { return classFor(policy.disk_class, offset + (completed ? filled : most)); }
 

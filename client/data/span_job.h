@@ -1,7 +1,7 @@
 // SpanJob: one span on its way to the block services. Shared by the SpanWriter that fills it and by the
 // tasks that send it; inner part of writer.h.
 //
-//   fill() ──► stripe whole: encode, sums ──► blocks[i].ready grows ──► attempts send pieces
+//   fill() ──► stripe whole: encode, sums ──► `ready` grows ──► attempts send pieces
 //   read() ──► (a coder thread) stripe read, encode, sums ──► the same
 //   complete() ──► last stripe, shorter ──► attempts finish ──► receipts ──► finished
 //
@@ -35,7 +35,6 @@ struct Attempt {
 struct BlockJob {
     Buffer bytes;
     std::vector<u64> plain; // plain sums of its pages; of the ready ones they are final
-    u32 ready = 0;          // bytes, whole pages, encoded
     BlockServiceId first;   // placed at the start; 0: none
     std::vector<std::shared_ptr<Attempt>> attempts;
     bool settled = false;                   // a receipt, or left out
@@ -50,9 +49,8 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     // `owner`: the buffer of these bytes, if they will not change, so that the coder can copy them later. It may be empty.
     std::size_t fill(std::span<const u8> bytes, const Buffer& owner);
     void complete();
-    // The next full stripe, straight from where its bytes are; only where the geometry was chosen and nothing is in
-    // `head`, with a coder. False: this stripe is not a full one.
-    bool read(const StripeRead& from, u64 at);
+    // The next full stripe, straight from where its bytes are; as SpanWriter::read().
+    u32 read(const StripeRead& from, u64 at);
     void abandon(); // nobody wants it any more: attempts end where they are
     void release(); // calls `released`, once
     u64 room() const { return completed ? 0 : most - filled; }
@@ -75,6 +73,7 @@ struct SpanJob : std::enable_shared_from_this<SpanJob> {
     std::string head;      // bytes until then
     u32 sealed = 0;        // stripes, or given to the coder
     std::set<u32> sealing; // those that the coder still has, by their offset in the blocks
+    u32 ready = 0;         // bytes of each block that are encoded; whole pages
     u32 block_length = 0;  // final once completed, else the most it can be
     bool completed = false, finished = false, abandoned = false;
     Monotonic completed_at;

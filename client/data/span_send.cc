@@ -26,11 +26,7 @@ std::vector<u64> label(const BlockJob& block, const BlockId& id, u32 first, u32 
 Task<> sendPiece(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt, Transfer& transfer, u32 offset,
                  u32 length) {
     const BlockJob& block = job->blocks[index];
-    blocks::Piece piece;
-    piece.service = attempt->service;
-    piece.id = attempt->id;
-    piece.offset = offset;
-    piece.sums = label(block, attempt->id, offset / kPage, length / kPage);
+    blocks::Piece piece{attempt->service, attempt->id, offset, label(block, attempt->id, offset / kPage, length / kPage)};
     Buffer payload = block.bytes.slice(offset, length);
     auto answer =
         co_await job->client.services.ask(attempt->service, std::move(piece), std::move(payload), kCallLimit, &transfer);
@@ -41,17 +37,12 @@ Task<> sendPiece(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attemp
 // OpenBlock, pieces as they become ready, FinishBlock.
 Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt, Transfer& transfer) {
     Services& services = job->client.services;
-    blocks::OpenBlock open;
-    open.service = attempt->service;
-    open.incarnation = attempt->incarnation;
-    open.id = attempt->id;
-    open.most = job->block_length;
+    const blocks::OpenBlock open{attempt->service, attempt->incarnation, attempt->id, job->block_length};
     CO_TRY_OK(co_await services.ask(attempt->service, open, Buffer(), kCallLimit, &transfer));
-    BlockJob& block = job->blocks[index];
     TaskGroup pieces;
     u32 sent = 0;
     while (!transfer.unwanted()) {
-        const u32 there = block.ready - sent;
+        const u32 there = job->ready - sent;
         if (there >= kMaxPiece || (job->sealedAll() && there > 0)) {
             const u32 n = std::min(there, kMaxPiece);
             pieces.spawn(sendPiece(job, index, attempt, transfer, sent, n));
@@ -66,18 +57,12 @@ Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::share
     // It took the block, and has given it up since: nothing was heard of us for a minute. It takes others.
     if (attempt->error.code == Code::NotFound) attempt->error = Error(Code::Unavailable, attempt->error.detail);
     if (job->abandoned || attempt->unwanted) { // its room need not wait until the service misses us
-        blocks::DropBlock drop;
-        drop.service = attempt->service;
-        drop.id = attempt->id;
+        const blocks::DropBlock drop{attempt->service, attempt->id};
         (void)co_await services.ask(attempt->service, drop, Buffer(), kCallLimit);
         co_return Error(Code::Stale, "given up");
     }
     if (attempt->error.code != Code::Ok) co_return attempt->error;
-    blocks::FinishBlock finish;
-    finish.service = attempt->service;
-    finish.id = attempt->id;
-    finish.length = job->block_length;
-    finish.sum = job->blockSum(index);
+    blocks::FinishBlock finish{attempt->service, attempt->id, job->block_length, job->blockSum(index)};
     finish.fingerprint = job->checked();
     attempt->all_sent = true;
     CO_TRY(auto answer, co_await services.ask(attempt->service, finish, Buffer(), kCallLimit, &transfer));
@@ -86,13 +71,9 @@ Task<Result<Receipt>> stream(std::shared_ptr<SpanJob> job, u32 index, std::share
 
 Task<Result<Receipt>> writeWhole(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attempt> attempt, Transfer& transfer) {
     const BlockJob& block = job->blocks[index];
-    blocks::WriteBlock write;
-    write.service = attempt->service;
-    write.incarnation = attempt->incarnation;
-    write.id = attempt->id;
-    write.sum = job->blockSum(index);
+    blocks::WriteBlock write{attempt->service, attempt->incarnation, attempt->id, job->blockSum(index),
+                             label(block, attempt->id, 0, job->block_length / kPage)};
     write.fingerprint = job->checked();
-    write.sums = label(block, attempt->id, 0, job->block_length / kPage);
     Buffer payload = block.bytes.slice(0, job->block_length);
     Services& services = job->client.services;
     attempt->all_sent = true;
@@ -105,7 +86,7 @@ Task<> runAttempt(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attem
     Transfer transfer(job->client.services.transfers(), Way::kWrite, attempt->service, job->ticket, job->block_length);
     transfer.unwanted = [&] { return job->abandoned || attempt->unwanted || attempt->error.code != Code::Ok; };
     // A block of one piece goes as one message: so wait until it is clear which it is.
-    while (!job->sealedAll() && !transfer.unwanted() && job->blocks[index].ready <= kMaxPiece) {
+    while (!job->sealedAll() && !transfer.unwanted() && job->ready <= kMaxPiece) {
         auto more = job->changed.wait();
         (void)co_await more;
     }
@@ -135,12 +116,7 @@ Task<> runAttempt(std::shared_ptr<SpanJob> job, u32 index, std::shared_ptr<Attem
 std::vector<BlockServiceId> placeBlocks(SpanJob& job, u32 count, const std::vector<BlockServiceId>& taken,
                                         const std::vector<BlockServiceId>& avoid) {
     Services& services = job.client.services;
-    PlacementWish wish;
-    wish.count = count;
-    wish.bytes = job.block_length;
-    wish.disk_class = job.diskClass();
-    wish.taken = taken;
-    wish.avoid = avoid;
+    PlacementWish wish{.count = count, .bytes = job.block_length, .disk_class = job.diskClass(), .taken = taken, .avoid = avoid};
     std::vector<BlockServiceId> placed = services.place(wish, false);
     if (placed.size() < count) {
         wish.count = count - static_cast<u32>(placed.size());
@@ -425,7 +401,7 @@ Task<> runSpan(std::shared_ptr<SpanJob> job) {
     }
     for (BlockJob& b : job->blocks) {
         if (b.won) b.fingerprint = b.won->receipt.fingerprint;
-        else if (job->checked() && job->error.code == Code::Ok) b.fingerprint = fingerprintOf(b.bytes.span().first(b.ready));
+        else if (job->checked() && job->error.code == Code::Ok) b.fingerprint = fingerprintOf(b.bytes.span().first(job->ready));
         b.bytes = Buffer(); // attempts that still run are unwanted, and take no more of them
     }
     job->finished = true;

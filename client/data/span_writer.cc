@@ -48,11 +48,7 @@ std::size_t SpanWriter::fill(std::span<const u8> bytes, const Buffer& owner) {
     return taken;
 }
 
-u32 SpanWriter::read(const StripeRead& from, u64 at) {
-    const u32 before = job_->filled;
-    if (!job_->client.coder || !job_->chosen || !job_->read(from, at)) return 0;
-    return job_->filled - before;
-}
+u32 SpanWriter::read(const StripeRead& from, u64 at) { return job_->read(from, at); }
 
 Task<> SpanWriter::sealed() {
     std::shared_ptr<SpanJob> job = job_;

@@ -35,9 +35,8 @@ u32 inlineMost(const Policy& policy) { return policy.inline_most == 0 ? 0 : std:
 
 Task<Result<>> FileWriter::begin() {
     if (failed_.code != Code::Ok) co_return failed_;
-    if (begun_) co_return Ok{};
+    if (id_.from) co_return Ok{};
     CO_TRY(id_, co_await client_.metadata.reservations.take(shard_));
-    begun_ = true;
     co_return Ok{};
 }
 
@@ -148,9 +147,8 @@ Task<Result<bool>> FileWriter::renew() {
     auto drained = co_await queue().drain();
     if (!drained) co_return fail(drained.error());
     queue_.reset();
-    std::vector<SpanRecord> before = std::move(given_);
+    std::vector<SpanRecord> before = std::exchange(given_, {});
     for (const NewSpanPtr& p : parts_) before.push_back(std::move(p->made->span));
-    given_.clear();
     parts_.clear();
     staged_ = 0;
     const NewId old = id_;
@@ -176,9 +174,7 @@ Task<Result<bool>> FileWriter::renew() {
 // Stages finished spans from the front until at most `keep` are left.
 Task<Result<>> FileWriter::stage(std::size_t keep) {
     while (!part_ && parts_.size() > keep) {
-        shard::StageSpans request;
-        request.reservation = id_.reservation();
-        request.content = id_.content();
+        shard::StageSpans request{id_.reservation(), id_.content(), {}};
         while (request.spans.size() < kMaxSpansPerCommit && request.spans.size() < parts_.size() &&
                parts_[request.spans.size()]->made)
             request.spans.push_back(*parts_[request.spans.size()]->made);
@@ -214,7 +210,7 @@ Task<Result<>> FileWriter::skip(u64 bytes) {
 }
 
 Task<> FileWriter::giveUp() {
-    if (!begun_) co_return;
+    if (!id_.from) co_return;
     if (current_) current_->cancel();
     // What is under way has its receipts soon, or ends by itself and is given back then.
     const u64 until = client_.clock.now().value + kGiveUpFor;
@@ -230,8 +226,7 @@ Task<Result<shard::NewContent>> FileWriter::finish() {
     content.size = size_;
     content.content = id_.content();
     if (!streaming_) {
-        content.inline_bytes.emplace();
-        content.inline_bytes->value = head_;
+        content.inline_bytes = Bytes{head_};
         co_return content;
     }
     closeSpan();

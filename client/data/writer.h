@@ -63,7 +63,7 @@ private:
     Task<Result<>> begin();
     Task<Result<>> put(std::span<const u8> bytes);
     Task<Result<>> checkSpace();
-    Task<Result<>> openSpan(u64 length_known = 0);
+    Task<Result<>> openSpan(u64 length_known);
     Task<Result<>> stage(std::size_t keep);
     Task<Result<>> beginStreaming();
     Error fail(const Error& error) { return failed_ = error; } // every later call repeats it
@@ -76,7 +76,7 @@ private:
     NewId id_;
     std::optional<Part> part_;
     u64 expected_ = 0;
-    bool begun_ = false, streaming_ = false;
+    bool streaming_ = false;
     std::string head_;                          // while it may still be inline
     u64 size_ = 0, inSpans_ = 0, admitted_ = 0; // inSpans_: without holes; admitted_: of those, checked against claims and quota
     std::optional<SpanQueue> queue_;            // under id_
