@@ -33,7 +33,7 @@ public:
     Source(Request& request, skua_file number) : request_(request), number_(number) {}
 
     Result<> acquire() {
-        if (own_) return Ok{};
+        if (own_) return own_->result;
         TRY(Use use, request_.session->useForReading(request_, number_));
         use_.emplace(std::move(use));
         return Ok{};
@@ -99,16 +99,19 @@ private:
         }
     }
 
-    // Call it before the next wait: all workers share the errno value that refuse() has left in the batch.
-    void note(std::size_t index, const std::string& path, const Result<>& done) {
-        if (done) return;
-        batch_.subject = path;
+    // True: `done` is an error, and is now the result of the range. Call it before the next wait: all workers share the errno
+    // value that refuse() has left in the batch.
+    template <class T>
+    bool fails(std::size_t index, const Source& source, const Result<T>& done) {
+        if (done) return false;
+        batch_.subject = source.path();
         auto [errnum, message] = batch_.describe(done.error());
         batch_.ranges[index].result = -errnum;
         timedOut_ = timedOut_ || errnum == ETIMEDOUT;
-        if (index > firstFailed_) return;
+        if (index > firstFailed_) return true;
         firstFailed_ = index;
         batch_.firstMessage = std::move(message);
+        return true;
     }
 
     Task<> readByPath(std::size_t index) {
@@ -122,8 +125,7 @@ private:
         }
         auto ready = opened.done.wait();
         (void)co_await ready;
-        if (opened.result) co_await read(index, &opened);
-        else note(index, path, opened.result);
+        co_await read(index, &opened);
         if (--opened.ranges > 0) co_return;
         co_await close(opened);
         files_.erase(path);
@@ -158,10 +160,7 @@ private:
         Source source = opened ? Source(batch_, *opened, range.path) : Source(batch_, range.file);
         Result<> ready = source.acquire();
         if (ready && source.follows()) ready = co_await vfs_.attributes.refresh(source.file().node());
-        if (!ready) {
-            note(index, source.path(), ready);
-            co_return;
-        }
+        if (fails(index, source, ready)) co_return;
         const u64 end = static_cast<u64>(vfs_.attributes.statOf(*source.file().node()).st_size);
         source.release();
         const u64 back = u64{0} - static_cast<u64>(range.offset);
@@ -180,23 +179,14 @@ private:
     Task<> readSteps(Source& source, std::size_t index, u64 from, u64 size) {
         u64 done = 0;
         for (bool more = true; more && !batch_.gone() && !batch_.ranges[index].unwanted;) {
-            if (const auto taken = source.acquire(); !taken) {
-                note(index, source.path(), taken);
-                co_return;
-            }
+            if (fails(index, source, source.acquire())) co_return;
             const u64 wanted = std::min(size - done, kLargeStep);
             Result<std::vector<Buffer>> pieces = std::vector<Buffer>();
             if (wanted > 0) pieces = co_await source.read(from + done, wanted);
-            if (!pieces) {
-                note(index, source.path(), pieces.error());
-                co_return;
-            }
+            if (fails(index, source, pieces)) co_return;
             u64 got = 0;
             for (const Buffer& piece : *pieces) got += piece.size();
-            if (const auto same = source.checkUnchanged(got < wanted); !same) {
-                note(index, source.path(), same);
-                co_return;
-            }
+            if (fails(index, source, source.checkUnchanged(got < wanted))) co_return;
             Step step{index, size, done, forAnyThread(source.file(), std::move(*pieces))};
             source.release();
             co_await batch_.put(std::move(step), got);

@@ -33,7 +33,7 @@ public:
         i64 result = 0; // as in skua_range
         bool unwanted = false;
     };
-    Batch(vfs::Caller caller, std::vector<Range> wanted) : Request(caller, ""), ranges(std::move(wanted)) {}
+    Batch(vfs::Caller caller, std::vector<Range> wanted) : Request(caller), ranges(std::move(wanted)) {}
 
     // The first call starts the workers. They read no further steps of the `unwanted` ranges.
     static Task<Result<Portion>> takePortion(Request& request, std::shared_ptr<Batch> batch, std::vector<std::size_t> unwanted);

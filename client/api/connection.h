@@ -24,7 +24,7 @@ class RequestFor final : public Request {
 public:
     using Work = Task<Result<T>> (*)(Request&, P...);
     RequestFor(vfs::Caller caller, Work work, P... arguments)
-        : Request(caller, ""), work_(work), arguments_(std::move(arguments)...) {
+        : Request(caller), work_(work), arguments_(std::move(arguments)...) {
         std::apply([&](const auto&... all) { (noteSubject(all), ...); }, arguments_);
     }
     Task<Result<>> work() override {

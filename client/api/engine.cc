@@ -122,9 +122,9 @@ bool Engine::ended() {
     return end_.has_value();
 }
 
-bool Engine::awaitEnd(std::chrono::milliseconds most) {
+void Engine::awaitEnd(std::chrono::milliseconds most) {
     std::unique_lock hold(lock_);
-    return changed_.wait_for(hold, most, [this] { return end_.has_value(); });
+    changed_.wait_for(hold, most, [this] { return end_.has_value(); });
 }
 
 void Engine::pause() {

@@ -17,8 +17,7 @@ public:
     // Makes the thread end after the requests that it has. The files must be closed.
     void stop();
     bool ended();
-    // False: it has not ended within that time.
-    bool awaitEnd(std::chrono::milliseconds most);
+    void awaitEnd(std::chrono::milliseconds most);
     // The thread stops between two turns, where it holds no lock of a library, until resume(). This waits for it for a second.
     void pause();
     void resume();

@@ -29,7 +29,7 @@ private:
 
 class Request : public vfs::Call {
 public:
-    Request(vfs::Caller caller, std::string about) : Call(caller), subject(std::move(about)) {}
+    explicit Request(vfs::Caller caller) : Call(caller) {}
 
     // --- on the engine's thread ---
     virtual Task<Result<>> work() = 0;
