@@ -111,11 +111,11 @@ def main():
         table += f"| {what} | {figure} | {bound} | {'' if holds is None else 'yes' if holds else 'no'} | {source} |\n"
     print(table, end="")
     if args.record:
-        with open(os.path.join(ROOT, "docs/operating/scale.md")) as f:
+        with open(os.path.join(ROOT, "docs/reference/benchmarks.md")) as f:
             text = f.read()
-        with open(os.path.join(ROOT, "docs/operating/scale.md"), "w") as f:
+        with open(os.path.join(ROOT, "docs/reference/benchmarks.md"), "w") as f:
             f.write(re.sub(r"(?<=<!-- figures: make scale -->\n).*?(?=<!-- end)", lambda _: f"Taken {time.strftime('%Y-%m-%d')}.\n\n{table}", text, flags=re.S))
-        with open(os.path.join(ROOT, "docs/operating/scale.svg"), "w") as f:
+        with open(os.path.join(ROOT, "docs/reference/scale.svg"), "w") as f:
             f.write(plot(found))
 
 
