@@ -136,9 +136,12 @@ scale: $(SCALE)
 	@python3 tests/scale/scale.py --build $(O) $(if $(RECORD),--record)
 protocol: $(O)/tests/protocol
 	$(O)/tests/protocol > docs/reference/protocol.md
+# All generated pages but the benchmarks. It starts a local cluster for some seconds.
+reference: all protocol
+	SKUA_BUILD=$(abspath $(O)) python3 tests/tools/reference.py
 lint: | deps-lint
 	@python3 tests/lint.py
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')
 	@python3 tests/new_files.py
 
-.PHONY: check test test-tools test-long test-binaries measuring-tools fuzz-binaries sim demo bench bench-record bench-rig scale lint protocol
+.PHONY: check test test-tools test-long test-binaries measuring-tools fuzz-binaries sim demo bench bench-record bench-rig scale lint protocol reference
