@@ -195,7 +195,7 @@ inline turnBack(t) {
     fi
 }
 
-/* cdc/transaction.cc:took, with Script<Rename>::took and ::pointOfNoReturn, Script<Link>'s */
+/* cdc/transaction.cc:took, with RenameScript::took and ::pointOfNoReturn, LinkScript's */
 inline took(t, r) {
     step[t]++;
     assert(step[t] < STEPS);
