@@ -43,14 +43,10 @@ Task<Result<>> transfer(Run& run, const Pattern& pattern, u8* bytes) {
     const u64 at = pattern.sequential() ? run.next % run.bytes : run.random.below(run.bytes / kPage) * kPage;
     run.next += pattern.size;
     const bool write = run.random.below(100) < pattern.write_percent;
-    if (write && !pattern.sequential()) {
-        auto synced = run.ring.writeAndSync(run.fd, bytes, pattern.size, at);
-        CO_TRY_OK(co_await synced);
-        co_return Ok{};
-    }
     Operation op = write ? run.ring.write(run.fd, bytes, pattern.size, at) : run.ring.read(run.fd, bytes, pattern.size, at);
     CO_TRY(const int n, co_await op);
     if (n != static_cast<int>(pattern.size)) co_return Error(Code::NoSpace, "a short transfer");
+    if (write && !pattern.sequential()) { CO_TRY_OK(co_await run.ring.sync(run.fd)); }
     co_return Ok{};
 }
 

@@ -54,41 +54,4 @@ private:
     bool under_way_ = false;
 };
 
-// A write and, linked behind it, fdatasync: one trip to the kernel. The bytes written once both are
-// done; short writes are errors (the sync is then not made).
-class [[nodiscard]] DurableWrite final {
-public:
-    DurableWrite(const DurableWrite&) = delete;
-    ~DurableWrite() { CHECK(left_ == 0); }
-    bool await_ready() const noexcept { return false; }
-    void await_suspend(std::coroutine_handle<> h) noexcept;
-    Result<int> await_resume() const {
-        if (write_.result < 0) return kernelError(write_.result, "write");
-        if (static_cast<std::size_t>(write_.result) != size_) return kernelError(-ENOSPC, "short write");
-        if (sync_.result < 0) return kernelError(sync_.result, "fdatasync");
-        return write_.result;
-    }
-
-private:
-    friend Ring;
-    struct Part final : Completion {
-        DurableWrite* whole = nullptr;
-        int result = 0;
-        void complete(int r) override {
-            result = r;
-            if (--whole->left_ == 0) ReadyQueue::push(whole->waiter_);
-        }
-    };
-    DurableWrite(Ring& ring, int fd, const void* from, std::size_t size, u64 at)
-        : ring_(ring), fd_(fd), from_(from), size_(size), at_(at) {}
-    Ring& ring_;
-    int fd_;
-    const void* from_;
-    std::size_t size_;
-    u64 at_;
-    std::coroutine_handle<> waiter_;
-    Part write_, sync_;
-    int left_ = 0;
-};
-
 } // namespace skua

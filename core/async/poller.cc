@@ -67,7 +67,6 @@ bool blocks(const io_uring_sqe& e) {
 struct Poller::Job {
     io_uring_sqe entry{};
     u64 limit = kNever; // by CLOCK_BOOTTIME
-    JobPtr next;        // starts only if this one succeeds
     int result = 0;     // from a thread
     int moved = 0;      // bytes so far, with MSG_WAITALL
     bool connecting = false;
@@ -174,18 +173,15 @@ Poller::~Poller() {
         if (fd >= 0) ::close(fd);
 }
 
-// With what is linked to it.
+// With the timeout that is linked to it.
 Poller::JobPtr Poller::takeEntry() {
     auto job = std::make_unique<Job>();
     job->entry = entries_.front();
     entries_.pop_front();
     if (!(job->entry.flags & IOSQE_IO_LINK) || entries_.empty()) return job;
-    JobPtr next = takeEntry();
-    if (next->entry.opcode != IORING_OP_LINK_TIMEOUT) {
-        job->next = std::move(next);
-        return job;
-    }
-    const auto& time = *pointerOf<__kernel_timespec>(next->entry.addr);
+    CHECK(entries_.front().opcode == IORING_OP_LINK_TIMEOUT);
+    const auto& time = *pointerOf<__kernel_timespec>(entries_.front().addr);
+    entries_.pop_front();
     job->limit = sinceBoot() + static_cast<u64>(time.tv_sec) * kSecond + static_cast<u64>(time.tv_nsec);
     return job;
 }
@@ -203,10 +199,6 @@ void Poller::start(JobPtr job) {
 void Poller::finish(JobPtr job, int result) {
     if (job->inLimits) limits_.erase(*job->inLimits);
     results_.emplace_back(job->entry.user_data, result < 0 && job->moved > 0 ? job->moved : result);
-    if (!job->next) return;
-    const bool whole = result >= 0 && (job->entry.opcode != IORING_OP_WRITE || static_cast<u32>(result) == job->entry.len);
-    if (whole) start(std::move(job->next));
-    else finish(std::move(job->next), -ECANCELED);
 }
 
 // Asks for one event. The kernel forgets a descriptor when it is closed, so nothing has to be taken back.

@@ -2,7 +2,7 @@
 //
 // It tries an operation on a socket, pipe or device without blocking, and again whenever epoll reports the descriptor ready.
 // Operations on files, which epoll cannot wait for, run on up to kMostThreads threads; those cannot be cancelled. It knows the
-// operations that Ring offers, linked timeouts, and a link from one operation to the next. Any other gets -EINVAL.
+// operations that Ring offers, and linked timeouts. Any other gets -EINVAL.
 //
 // A descriptor must stay open until its operations have completed. Thread-safety: it belongs to its ring's thread.
 #pragma once

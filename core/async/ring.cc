@@ -89,19 +89,6 @@ void Operation::await_suspend(std::coroutine_handle<> h) noexcept {
     io_uring_sqe_set_data(e, nullptr);
 }
 
-void DurableWrite::await_suspend(std::coroutine_handle<> h) noexcept {
-    waiter_ = h;
-    left_ = 2;
-    write_.whole = sync_.whole = this;
-    io_uring_sqe* e = ring_.entry(2);
-    io_uring_prep_write(e, fd_, from_, static_cast<unsigned>(size_), at_);
-    e->flags |= IOSQE_IO_LINK; // a write that fails or is short cancels the sync
-    io_uring_sqe_set_data(e, static_cast<Completion*>(&write_));
-    e = ring_.entry();
-    io_uring_prep_fsync(e, fd_, IORING_FSYNC_DATASYNC);
-    io_uring_sqe_set_data(e, static_cast<Completion*>(&sync_));
-}
-
 Ring::Ring(RingOptions options) : options_(options) {}
 
 Result<std::unique_ptr<Ring>> Ring::make(RingOptions options) {
@@ -182,9 +169,6 @@ Operation Ring::writev(int fd, std::span<const iovec> from, u64 at) {
     return Operation(*this, 0, entryOf(io_uring_prep_writev, fd, from.data(), static_cast<unsigned>(from.size()), at));
 }
 Operation Ring::sync(int fd) { return Operation(*this, 0, entryOf(io_uring_prep_fsync, fd, IORING_FSYNC_DATASYNC)); }
-DurableWrite Ring::writeAndSync(int fd, const void* from, std::size_t size, u64 at) {
-    return DurableWrite(*this, fd, from, size, at);
-}
 Operation Ring::poll(int fd, short events, u64 limit_ns) {
     return Operation(*this, limit_ns,
                      entryOf(io_uring_prep_poll_add, fd, static_cast<unsigned>(static_cast<unsigned short>(events))));

@@ -63,7 +63,6 @@ public:
     Operation readv(int fd, std::span<const iovec> into, u64 at);
     Operation writev(int fd, std::span<const iovec> from, u64 at);
     Operation sync(int fd); // fdatasync
-    DurableWrite writeAndSync(int fd, const void* from, std::size_t size, u64 at);
     // --- others ------------------------------------------------------------------------------------
     Operation poll(int fd, short events, u64 limit_ns = 0);
     // All operations that are under way on the descriptor complete with -ECANCELED. This does not wait for them.

@@ -122,7 +122,7 @@ TEST_P(AnyRing, CancelsWhatIsUnderWayOnAnFd) {
 Task<Result<int>> fileStory(Ring& ring, int fd) {
     char page[4096];
     std::memset(page, 7, sizeof page);
-    CO_TRY(int wrote, co_await ring.writeAndSync(fd, page, sizeof page, 4096));
+    CO_TRY(int wrote, co_await ring.write(fd, page, sizeof page, 4096));
     char head[] = "ab", tail[] = "cd";
     const iovec parts[] = {{head, 2}, {tail, 2}};
     CO_TRY(int vector, co_await ring.writev(fd, parts, 0));
@@ -145,7 +145,7 @@ TEST_P(AnyRing, WritesAndReadsFiles) {
 }
 
 Task<Result<int>> writeTo(Ring& ring, int fd) {
-    CO_TRY(int n, co_await ring.writeAndSync(fd, "x", 1, 0));
+    CO_TRY(int n, co_await ring.write(fd, "x", 1, 0));
     co_return n;
 }
 
