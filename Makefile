@@ -10,7 +10,7 @@
 #   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
 #   make scale         simulate 30,000 disks and 100,000 clients; RECORD=1 writes the figures to docs/
 #   make deps          install all that tests and checks need  make format, make lint
-#   make protocol     docs/reference/protocol.md from the declarations
+#   make reference     the generated pages of docs/reference; make protocol writes only protocol.md
 #   make dist          an archive for any Linux, build/skua-VERSION-linux-ARCHITECTURE.tar.gz
 #   make deb           a Debian package of the same programs   make wheel       the Python package
 #   make install PREFIX=/usr/local DESTDIR=                    make uninstall, make clean, make help
@@ -75,7 +75,7 @@ endif
 CXXFLAGS += $(EXTRA)
 LDFLAGS += -Wl,--as-needed,--gc-sections
 # Tests link the shared libraries. The programs carry theirs inside, so that they run on other distributions, too; they need
-# only the C library and ISA-L, which is installed beside them (docs/using/programs.md).
+# only the C library and ISA-L, which is installed beside them.
 LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lssl -lcrypto -lpthread
 LIBS := $(LIBS_CORE) $(if $(SAN),,-ljemalloc)
 LINK ?= $(if $(SAN),shared,static)

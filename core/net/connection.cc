@@ -212,6 +212,7 @@ void Connection::sendRest() {
     header_.msg_iov = &vectors_[firstVector_];
     header_.msg_iovlen = end - firstVector_;
     const int flags = MSG_NOSIGNAL | MSG_WAITALL | (toLend(end) ? MSG_MORE : 0);
+    // Not IORING_OP_SENDMSG_ZC: between network namespaces it took 1.2 times the processor time. It is untried on a network card.
     const auto send = [fd = fd_, header = &header_, flags](Ring& ring) { return ring.sendmsg(fd, header, flags); };
     if (loopTakes(bytes)) return loops_->submit(send, [this](int result) { complete(result); });
     io_uring_sqe* e = ring_.entry();

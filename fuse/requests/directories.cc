@@ -1,4 +1,7 @@
 // OPENDIR, READDIR, READDIRPLUS, RELEASEDIR, FSYNCDIR.
+//
+// Listings bring attributes. With bare names, each later stat would wait for a round trip, or lookups would be answered from an
+// old listing, which would make O_EXCL inexact.
 #include "client/vfs/listing.h"
 #include "fuse/kernel/operations.h"
 #include "fuse/mount.h"

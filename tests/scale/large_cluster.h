@@ -1,4 +1,4 @@
-// The cluster that `make scale` simulates, and the parts of the simulation. docs/operating/scale.md explains the models.
+// The cluster that `make scale` simulates, and the parts of the simulation. docs/reference/benchmarks.md explains the models.
 #pragma once
 
 #include <nlohmann/json.hpp>

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Breaks a copy of the tree in one way after the other; the simulator must notice, within 500 seeds.
 
-    python3 tests/sim/mutations.py [NAME...]      make test-long SUITES=mutations      (docs/internals/testing.md lists the bugs)
+    python3 tests/sim/mutations.py [NAME...]      make test-long SUITES=mutations
 
 A line of the table: name, edits (file, text, what it becomes; the first place, however it is laid out), and where the simulator cannot be
 lucky enough a unit test that must fail instead: of the 16 that the project has promised to find (all but EXTRA) for two at most. If a text is

@@ -2,7 +2,7 @@
 """Breaks raft/consensus/group.* in one way after the other and says which test notices: group_test, group_lead_test, backlog_test or
 group_world_test (and at which seed). Exit 1 if one goes unnoticed. Minutes; run by hand: python3 tests/unit/raft/group_mutations.py [NAME...]
 A line of the table is (name, file, text, what it becomes); several edits make one mutation. If a text is not found the
-script says so: mend the table. docs/internals/replication.md has the results."""
+script says so: mend the table."""
 import os, re, shutil, subprocess, sys, tempfile
 
 ROOT = os.path.abspath(os.path.join(os.path.dirname(__file__), "../../.."))
