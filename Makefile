@@ -10,7 +10,7 @@
 #   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
 #   make scale         simulate 30,000 disks and 100,000 clients; RECORD=1 writes the figures to docs/
 #   make deps          install all that tests and checks need  make format, make lint
-#   make reference     the generated pages of docs/reference; make protocol writes only protocol.md
+#   make reference     the generated pages of docs/reference
 #   make dist          an archive for any Linux, build/skua-VERSION-linux-ARCHITECTURE.tar.gz
 #   make deb           a Debian package of the same programs   make wheel       the Python package
 #   make install PREFIX=/usr/local DESTDIR=                    make uninstall, make clean, make help

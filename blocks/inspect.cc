@@ -20,7 +20,9 @@ Task<Result<u64>> checkAll(Store& store, std::FILE* findings) {
             const auto good = co_await store.reader().verify(b.id);
             if (good && *good) continue;
             bad++;
-            fmt::print(findings, "bad {}.{}.{} length={}\n", b.id.content.value, b.id.reservation.value, b.id.n, b.length);
+            std::fputs(
+                fmt::format("bad {}.{}.{} length={}\n", b.id.content.value, b.id.reservation.value, b.id.n, b.length).c_str(),
+                findings);
         }
         if (part.size() < kMaxIdsPerMessage) co_return bad;
     }
@@ -62,7 +64,7 @@ Result<bool> printDisk(const InspectOptions& options) {
         runBlocking(*ring, store.stop());
         TRY(bad, found);
     }
-    for (const auto& w : wrong) fmt::print(findings, "wrong: {}\n", w);
+    for (const auto& w : wrong) std::fprintf(findings, "wrong: %s\n", w.c_str());
     const char* format =
         options.json ? R"({{"cluster": "{}", "service": {}, "incarnation": {}, "capacity": {}, "blocks": {}, "bytes": {}, )"
                        R"("unsettled": {}, "bad": {}, "wrong": {}}})"

@@ -35,7 +35,8 @@ public:
     Task<Result<>> readAll(int fd, std::vector<iovec> into, u64 at) { return transfer(Access::kRead, fd, std::move(into), at); }
     // Writes all parts, one behind the other, or fails. There are at most 1,024, and they outlive the task.
     Task<Result<>> writeAll(int fd, const std::vector<Buffer>& parts, u64 at);
-    Task<Result<int>> sync(int fd); // as Ring::sync()
+    Task<Result<>> writeAll(int fd, std::vector<Buffer>&& parts, u64 at) = delete; // The task would outlive a temporary.
+    Task<Result<int>> sync(int fd);                                                // as Ring::sync()
     // Runs a call that blocks, and returns its result. Unavailable: the disk is closed, and the call was not made.
     template <class T = Ok>
     Task<Result<T>> run(Access access, std::type_identity_t<std::function<Result<T>()>> call) {

@@ -153,7 +153,7 @@ bool Editor::takeOtherWay(Code refusal) {
         return true;
     }
     if (refusal != Code::NotSupported) return false;
-    client_.metadata.features.askAgain();
+    client_.metadata.features.refused(Feature::kEdits);
     patches_ = false;
     return std::exchange(cuts_, false);
 }

@@ -14,11 +14,13 @@ bool Features::hasLevel(u32 level) {
     return level_ >= level;
 }
 
-bool Features::lacks(Feature feature) const { return ready_ < levelFor(feature) && clock_.now() < lacksUntil_; }
+bool Features::lacks(Feature feature) const {
+    return ready_ < levelFor(feature) && lacksUntil_.contains(feature) && clock_.now() < lacksUntil_.at(feature);
+}
 
-void Features::askAgain() {
-    lacksUntil_ = {clock_.now().value + 2 * kSecond}; // By then the cluster's level may have risen.
-    (void)hasAll();
+void Features::refused(Feature feature) {
+    lacksUntil_[feature] = {clock_.now().value + 2 * kSecond}; // By then the cluster's level may have risen.
+    (void)has(feature);
 }
 
 // Shards reach a level a moment after the registry. One that has not would refuse a commit, or a whole batch.

@@ -4,6 +4,7 @@
 // there. It belongs to the clock's thread, and its owner awaits stopped() before destroying it.
 #pragma once
 
+#include <map>
 #include "client/map/cluster.h"
 #include "core/async/sync.h"
 #include "core/base/features.h"
@@ -20,11 +21,10 @@ public:
     // For a feature of reads, which a shard answers as soon as its server knows them. This is true earlier than has().
     bool serversKnow(Feature feature) { return has(feature) || ready_ >= levelFor(feature); }
     bool hasAll() { return hasLevel(kLevel); }
-    // For a request that has another form for old shards. True for two seconds after askAgain(), unless the registry
-    // reports the feature.
+    // For a request that has another form for old shards. True for two seconds after refused(), unless the registry reports
+    // the feature meanwhile.
     bool lacks(Feature feature) const;
-    // A shard has refused such a request.
-    void askAgain();
+    void refused(Feature feature);
     // Asks the registry whether a feature that a shard has refused is about to begin, as it does in a new cluster.
     Task<bool> comesSoon(Feature feature);
     // For a command whose attempt number `look` was refused. True, after a pause: the feature comes soon, so try again.
@@ -40,7 +40,8 @@ private:
     Cluster& cluster_;
     net::GroupCaller& caller_;
     u32 level_ = 0, ready_ = 0;
-    Monotonic askedAt_, lacksUntil_;
+    Monotonic askedAt_;
+    std::map<Feature, Monotonic> lacksUntil_;
     TaskGroup tasks_;
 };
 

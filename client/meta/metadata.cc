@@ -25,7 +25,12 @@ Task<Result<shard::Usage::Reply>> Metadata::usage() {
     shard::Usage::Reply sum;
     for (const auto& reply : replies) {
         CO_TRY_OK(reply);
-        sum.fields([&](auto&... total) { reply->fields([&](const auto&... part) { ((total += part), ...); }); });
+        sum.inodes += reply->inodes;
+        sum.files += reply->files;
+        sum.directories += reply->directories;
+        sum.bytes += reply->bytes;
+        sum.past_bytes += reply->past_bytes;
+        sum.garbage_blocks += reply->garbage_blocks;
     }
     co_return sum;
 }

@@ -66,7 +66,7 @@ Task<Result<shard::Unlink::Reply>> NameRequests::unlink(InodeId dir, std::string
         const bool older = reply.code() == Code::NotSupported; // Invalid may also be about the name.
         request.remover = {};
         reply = co_await uses_.leases.mutate(groupOf(dir.shard()), request);
-        if (older || reply) uses_.features.askAgain();
+        if (older || reply) uses_.features.refused(Feature::kRemovers);
     }
     co_return reply;
 }

@@ -26,7 +26,7 @@ Result<> HostLog::open(u64 idle_segment_bytes, const std::function<void(const Re
 Result<> HostLog::mend() {
     LogRest rest([this](GroupId g) {
         const auto applied = AppliedRow::get(store::Prefixed(rows_.database(), prefixOf(g)), {});
-        rows_.database().forgive(); // then it stays down, see Server::replicaOf
+        rows_.database().forgive(); // then it stays down, see ReplicaLog's constructor
         return applied ? applied->index : Index{};
     });
     SegmentLogOptions options = optionsWith([&rest](GroupId g) { return rest.vote(g); });

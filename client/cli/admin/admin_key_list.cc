@@ -78,10 +78,13 @@ Task<Result<>> printKeys(KeyWork& work, bool as_json) {
     const std::vector<InodeId> tops(volumes.begin(), volumes.end());
     auto found = co_await client::pathsOf(work.client.metadata, tops);
     const VolumePaths paths = found ? std::move(*found) : VolumePaths();
-    nlohmann::json all = nlohmann::json::array();
-    for (const net::KeyRow& key : work.list.keys) all.push_back(jsonOf(key, work.keys, paths));
-    if (as_json) print(all);
-    else printTable(work, paths);
+    if (!as_json) {
+        printTable(work, paths);
+        co_return Ok{};
+    }
+    JsonList all;
+    for (const net::KeyRow& key : work.list.keys) all.add(jsonOf(key, work.keys, paths));
+    all.end();
     co_return Ok{};
 }
 

@@ -28,14 +28,16 @@ int show(const std::vector<admin::Scrubbed>& all, bool as_json) {
     nlohmann::json json = nlohmann::json::array();
     for (const admin::Scrubbed& s : all) {
         fine = fine && s.damaged.size() + s.missing + s.wrong_parity == 0;
-        json.push_back({{"disk", s.disk.row.id.value},
-                        {"blocks", s.blocks},
-                        {"bytes", s.bytes},
-                        {"damaged", s.damaged.size()},
-                        {"missing", s.missing},
-                        {"wrong_parity", s.wrong_parity},
-                        {"unchecked_spans", s.unchecked}});
-        if (as_json) continue;
+        if (as_json) {
+            json.push_back({{"disk", s.disk.row.id.value},
+                            {"blocks", s.blocks},
+                            {"bytes", s.bytes},
+                            {"damaged", s.damaged.size()},
+                            {"missing", s.missing},
+                            {"wrong_parity", s.wrong_parity},
+                            {"unchecked_spans", s.unchecked}});
+            continue;
+        }
         std::string text = fmt::format("{}: {} blocks read, {}", s.disk.text, s.blocks, humanBytes(s.bytes));
         if (s.damaged.size() + s.missing == 0) text += "; all blocks are there, and whole\n";
         else text += fmt::format("; {} damaged, {} missing\n", s.damaged.size(), s.missing);

@@ -45,9 +45,11 @@ int copy(const Settings& settings, client::CopyOptions options, std::vector<std:
         if (failures.size() > kShown) fail("... and " + std::to_string(failures.size() - kShown) + " more failures");
         const std::vector<std::string> unkept = copier.unkept().lines();
         for (const std::string& line : unkept) fail(line);
-        const nlohmann::json out = {{"files", progress.files},       {"bytes", progress.bytes}, {"skipped", copier.skipped()},
-                                    {"seconds", progress.seconds()}, {"not_kept", unkept},      {"failures", failures}};
-        if (json) print(out);
+        if (json) {
+            nlohmann::json out = {{"files", progress.files},       {"bytes", progress.bytes}, {"skipped", copier.skipped()},
+                                  {"seconds", progress.seconds()}, {"not_kept", unkept},      {"failures", failures}};
+            print(out);
+        }
         return failures.empty() ? kFine : kFailed;
     });
 }

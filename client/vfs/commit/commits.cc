@@ -351,6 +351,7 @@ Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
         shard::SetContent request;
         CO_TRY(request.content, co_await upload(node, attempt));
         request.inode = node->id;
+        CHECK(content->stream()); // Only the holder of the node's lock ends the stream.
         request.reservation = content->stream()->id().reservation();
         request.mtime = content->mtime();
         if (!unconditionally) {

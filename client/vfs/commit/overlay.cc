@@ -161,7 +161,7 @@ Overlay::Run Overlay::at(u64 offset, u64 most) const {
     const auto next = extents_.upper_bound(offset);
     if (next != extents_.begin()) {
         const auto& [begin, extent] = *std::prev(next);
-        if (offset < begin + extent.length) return {&extent, std::min(most, begin + extent.length), offset - begin};
+        if (offset < begin + extent.length) return {&extent, std::min(most, begin + extent.length)};
     }
     return {nullptr, next == extents_.end() ? most : std::min(most, next->first)};
 }

@@ -63,7 +63,7 @@ public:
     // What `offset` is in, and how far that reaches, at most to `most`; null: nothing of ours.
     struct Run {
         const Extent* extent = nullptr;
-        u64 end = 0, in_extent = 0;
+        u64 end = 0;
     };
     Run at(u64 offset, u64 most) const;
     // How far data reaches without a gap from `offset` on; `offset` itself if there is none.
@@ -80,10 +80,18 @@ public:
     // Calls with(from, to, extent or null) for all of [from, to), in order.
     template <class F>
     void each(u64 from, u64 to, F with) const {
-        while (from < to) {
-            const Run run = at(from, to);
-            with(from, run.end, run.extent, run.in_extent);
-            from = run.end;
+        auto it = extents_.upper_bound(from);
+        if (it != extents_.begin()) --it;
+        for (u64 at = from; at < to;) {
+            while (it != extents_.end() && it->first + it->second.length <= at) ++it;
+            if (it == extents_.end() || it->first >= to) return with(at, to, static_cast<const Extent*>(nullptr), u64{0});
+            if (it->first > at) {
+                with(at, it->first, static_cast<const Extent*>(nullptr), u64{0});
+                at = it->first;
+            }
+            const u64 end = std::min(to, it->first + it->second.length);
+            with(at, end, &it->second, at - it->first);
+            at = end;
         }
     }
 

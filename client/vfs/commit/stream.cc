@@ -172,7 +172,8 @@ Task<> Stream::feed() {
             sent_ = border;
             continue;
         }
-        overlay_.each(sent_, until, [&](u64, u64, const Overlay::Extent* e, u64) { copies_ = copies_ || (e && e->sent()); });
+        if (!copies_)
+            overlay_.each(sent_, until, [&](u64, u64, const Overlay::Extent* e, u64) { copies_ = copies_ || (e && e->sent()); });
         const u64 bytes = until - std::exchange(sent_, until);
         co_await fill(index, bytes);
         if (until == border && !parts_[index].bad()) parts_[index].span->complete();

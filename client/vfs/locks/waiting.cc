@@ -12,6 +12,21 @@ constexpr u32 kOftenAsked = 16;                    // if more wait, each asks le
 constexpr u64 kSurelyCircular = 8 * kLongestPause; // by then everybody who waits has looked again
 constexpr u64 kLookForSignals = 20 * kMillisecond;
 
+// While a program waits.
+class InLine {
+public:
+    InLine(Vfs& vfs, const FileLock& wanted) : waits_(vfs.lockWaits), owner_(wanted.owner) { waits_.waiting++; }
+    ~InLine() {
+        waits_.waiting--;
+        waits_.on.erase(owner_);
+    }
+    InLine(const InLine&) = delete;
+
+private:
+    LockWaits& waits_;
+    const u64 owner_;
+};
+
 // One request of the shard. It goes on if the program has gone.
 struct Attempt {
     Event done;
@@ -53,22 +68,20 @@ Task<Result<>> waitFor(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, Lock
     if (vfs.lockWaits.waiting >= LockWaits::kMostWaiting)
         co_return Error(Code::TooLarge, "too many programs of this mount wait for locks");
     if (call.gone() || !node->locks) co_return Error(Code::Busy); // it was killed, and has closed the file
-    vfs.lockWaits.waiting++;
+    const InLine in_line(vfs, wanted);
     const std::shared_ptr<LocksOfFile> locks = node->locks;
     wanted.client = vfs.client.options.client;
     u64 since = vfs.clock.now().value;
-    Result<> set = Error(Code::Conflict);
-    for (u64 attempt = 0; set.code() == Code::Conflict; attempt++) {
+    for (u64 attempt = 0;; attempt++) {
         const Backoff pauses(kFirstPause, kLongestPause * (1 + vfs.lockWaits.waiting / kOftenAsked));
         auto released = locks->released.wait(vfs.clock, pauses.after(attempt));
         (void)co_await released;
-        if (call.interrupted() || call.gone()) set = Error(Code::Busy);
-        else if (wanted.kind == LockKind::kRange && circular(vfs, *node, wanted, since)) set = Error(Code::Locked);
-        else if (!lockHolderHere(vfs, *node, wanted)) set = co_await attemptUnlessInterrupted(vfs, call, node, wanted, caller);
+        if (call.interrupted() || call.gone()) co_return Error(Code::Busy);
+        if (wanted.kind == LockKind::kRange && circular(vfs, *node, wanted, since)) co_return Error(Code::Locked);
+        if (lockHolderHere(vfs, *node, wanted)) continue;
+        auto set = co_await attemptUnlessInterrupted(vfs, call, node, wanted, caller);
+        if (set.code() != Code::Conflict) co_return set;
     }
-    vfs.lockWaits.waiting--;
-    vfs.lockWaits.on.erase(wanted.owner);
-    co_return set;
 }
 
 Task<Result<>> attemptAfterCloses(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, LockCaller caller) {

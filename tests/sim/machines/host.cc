@@ -454,7 +454,7 @@ Task<> Host::tell(GroupId group, std::string address, std::string body, u64 toke
     soon();
 }
 
-// These three as raft/process/shell.cc has them.
+// These three as raft/process/presence.cc has them.
 void Host::noteLeads() {
     const std::size_t leads = server_->ledGroups();
     if (std::exchange(leads_, leads) != leads) leadsChanged_.pulse();

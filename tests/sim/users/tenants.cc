@@ -101,7 +101,7 @@ void Tenants::mishap(ClientLife& life, Tenant& me) {
 Task<> Tenants::fill(ClientLife& life, Tenant& me) {
     client::Metadata& metadata = life.client.metadata;
     const std::string name = fmt::format("room-{}", ++names_);
-    // Not Metadata::mkdir: it asks the registry for the level, and here only the groups know it.
+    // Not NameRequests::mkdir: it asks the registry for the level, and here only the groups know it.
     const auto id = co_await metadata.reservations.take(home_.shard());
     if (!id) co_return;
     const InodeId dir = InodeId::make(InodeType::kDirectory, id->counter | InodeId::kByShard, home_.shard());

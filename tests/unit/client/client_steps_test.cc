@@ -155,5 +155,15 @@ INSTANTIATE_TEST_SUITE_P(Client, EveryStep,
                                                           Mishap::kResetBefore, Mishap::kResetAfter),
                                           testing::Values(100'000u, 600'000u, 4'300'000u)));
 
+TEST(Features, ARefusalConcernsOneFeatureUntilTheRegistryReportsIt) {
+    World w;
+    client::Features& features = w.client.metadata.features;
+    features.refused(Feature::kRemovers);
+    EXPECT_TRUE(features.lacks(Feature::kRemovers));
+    EXPECT_FALSE(features.lacks(Feature::kEdits));
+    w.pass(10 * kMillisecond);
+    EXPECT_FALSE(features.lacks(Feature::kRemovers));
+}
+
 } // namespace
 } // namespace skua::test

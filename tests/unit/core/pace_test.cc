@@ -1,5 +1,6 @@
 // Which disks and servers are named as slow, and which are not.
 #include <gtest/gtest.h>
+#include "core/base/backoff.h"
 #include "core/data/slow.h"
 
 namespace skua {
@@ -90,6 +91,14 @@ TEST(Slow, ASlowClientAccusesNoServer) {
     ASSERT_EQ(slow.size(), 1);
     EXPECT_EQ(slow[0].server, "d");
     EXPECT_TRUE(slow[0].text().starts_with("It needs 10 times as long")) << slow[0].text();
+}
+
+TEST(Backoff, DoublesItsPausesUpToTheLimitAndNeverOverflows) {
+    Backoff pauses(3, 20);
+    for (const u64 expected : {3, 6, 12, 20, 20}) EXPECT_EQ(pauses.next(), expected);
+    pauses.reset();
+    EXPECT_EQ(pauses.next(), 3u);
+    for (const u64 failures : {62, 63, 64, 1'000}) EXPECT_EQ(pauses.after(failures), 20u);
 }
 
 } // namespace
