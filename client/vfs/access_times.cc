@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/mount.h>
-#include <algorithm>
 #include "client/vfs/vfs.h"
 
 namespace skua::vfs {

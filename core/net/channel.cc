@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 #include <unistd.h>
-#include <algorithm>
-#include <cerrno>
 #include "core/base/backoff.h"
 #include "core/net/sockets/address.h"
 #include "core/net/sockets/dial.h"

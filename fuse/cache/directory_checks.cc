@@ -1,6 +1,5 @@
 #include "fuse/cache/directory_checks.h"
 
-#include <algorithm>
 #include "fuse/mount.h"
 
 namespace skua::fuse {

@@ -13,7 +13,6 @@
 #include <cstring>
 #include "client/host/files.h"
 #include "client/mounts/remount.h"
-#include "core/base/log.h"
 
 namespace skua::fuse {
 using namespace abi;

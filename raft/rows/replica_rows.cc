@@ -1,7 +1,6 @@
 #include "raft/rows/replica_rows.h"
 
 #include <algorithm>
-#include "core/base/probe.h"
 #include "core/base/sim_check.h"
 #include "raft/consensus/group_log.h"
 #include "raft/shared/replies.h"

@@ -2,7 +2,6 @@
 
 #include <isa-l/crc.h>
 #include <openssl/evp.h>
-#include <algorithm>
 #include <cstring>
 #include "s3/protocol/text.h"
 

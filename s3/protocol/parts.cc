@@ -1,7 +1,6 @@
 #include "s3/protocol/parts.h"
 
 #include <fmt/format.h>
-#include <algorithm>
 #include "s3/protocol/text.h"
 
 namespace skua::s3 {

@@ -1,6 +1,5 @@
 #include "client/vfs/locks/closed_holders.h"
 
-#include <algorithm>
 #include "client/vfs/vfs.h"
 #include "core/base/backoff.h"
 

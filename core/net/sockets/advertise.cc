@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <unistd.h>
 #include <csignal>
-#include <cstring>
 #include <optional>
 #include "core/base/log.h"
 #include "core/net/sockets/address.h"

@@ -1,7 +1,6 @@
 #include "core/net/sockets/dial.h"
 
 #include <unistd.h>
-#include <algorithm>
 #include <cerrno>
 #include "core/net/sockets/socket.h"
 
