@@ -203,7 +203,7 @@ Task<> Worker::reads(Life life, Arena& arena) {
         op.dir = anyDir(arena);
         const InodeId dir = op.dir;
         number = invoke(arena, std::move(op));
-        auto reply = co_await m.inodes.readDir(dir, 0, 4096, false);
+        auto reply = co_await m.inodes.readDir(dir, 0, 4096);
         const Error* error = reply ? nullptr : &reply.error();
         what = took(life, arena, number, error, heard);
         if (what == Took::kNothing) co_return;
