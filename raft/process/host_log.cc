@@ -1,7 +1,7 @@
 #include "raft/process/host_log.h"
 
-#include <unistd.h>
 #include "core/base/log.h"
+#include "raft/process/fatal.h"
 
 namespace skua::raft {
 
@@ -57,11 +57,8 @@ void HostLog::finishMending() {
 
 Task<> HostLog::append(std::vector<RecordToWrite> records, std::function<void()> durable) {
     auto done = co_await log_->append(std::move(records));
-    if (!done) {
-        // Without a log there is no promise to make. A restart replays what was promised.
-        log::error("log cannot be written, ending why=\"{}\"", done.error().message());
-        ::_exit(1);
-    }
+    // Without a log there is no promise to make. A restart replays what was promised.
+    if (!done) fatal("log cannot be written, ending why=\"{}\"", done.error().message());
     lastAppend_ = ring_.now();
     durable();
     finishMending();

@@ -1,9 +1,9 @@
 #include "raft/process/host_rows.h"
 
-#include <unistd.h>
 #include <algorithm>
 #include "core/base/descriptors.h"
 #include "core/base/log.h"
+#include "raft/process/fatal.h"
 #include "raft/rows/replica_rows.h"
 
 namespace skua::raft {
@@ -81,8 +81,7 @@ bool HostRows::settle() {
 void HostRows::endProcess() const {
     const auto troubled = std::ranges::find_if(parts_, [](const Part& part) { return !part.below->trouble().empty(); });
     const std::string why = troubled == parts_.end() ? std::string() : troubled->below->trouble();
-    log::error("rows cannot be written, ending dir={} why=\"{}\"", dir_, why);
-    ::_exit(1);
+    fatal("rows cannot be written, ending dir={} why=\"{}\"", dir_, why);
 }
 
 Task<bool> HostRows::flush(Offload& offload) {

@@ -1,11 +1,11 @@
 #include "raft/process/presence.h"
 
-#include <unistd.h>
 #include <algorithm>
 #include "core/base/log.h"
 #include "core/base/version.h"
 #include "core/cluster/key_client.h"
 #include "core/cluster/name_claim.h"
+#include "raft/process/fatal.h"
 
 namespace skua::raft {
 
@@ -38,10 +38,7 @@ Task<> Presence::keep(registry::Register self, const Server& server, std::functi
     while (true) {
         if (id_.value == 0) {
             const auto free = co_await claim.check(registrar_);
-            if (free.code() == Code::Exists) {
-                log::error("server refused, ending why=\"{}\"", free.error().detail);
-                ::_exit(1);
-            }
+            if (free.code() == Code::Exists) fatal("server refused, ending why=\"{}\"", free.error().detail);
             if (!free) {
                 log::info("registration waits why=\"{}\"", free.error().detail);
                 co_await sleepFor(ring_, kSecond);
@@ -50,10 +47,8 @@ Task<> Presence::keep(registry::Register self, const Server& server, std::functi
             auto reply = co_await registrar_.mutate(kRegistryGroup, self);
             if (!reply) {
                 log::warn("registration failed why=\"{}\"", reply.error().message());
-                if (reply.error().code == Code::Stale) { // of a past that the cluster has left
-                    log::error("this server was locked out by recover-group, ending dir={}", dir_.path());
-                    ::_exit(1);
-                }
+                if (reply.error().code == Code::Stale) // of a past that the cluster has left
+                    fatal("this server was locked out by recover-group, ending dir={}", dir_.path());
                 co_await sleepFor(ring_, kSecond);
                 continue;
             }
@@ -78,10 +73,8 @@ Task<> Presence::keep(registry::Register self, const Server& server, std::functi
             const Code code = heard.error().code;
             log::warn("heartbeat refused why=\"{}\"", heard.error().message());
             if (code == Code::NotFound) id_ = {}; // a registry that was made anew
-            if (code == Code::Stale) {
-                log::error("another process uses the name {}, or this server was locked out by recover-group, ending", self.name);
-                ::_exit(1);
-            }
+            if (code == Code::Stale)
+                fatal("another process uses the name {}, or this server was locked out by recover-group, ending", self.name);
         }
         auto due = changed_.wait(ring_, toNextMultiple(ring_.now(), kHeartbeatNs));
         (void)co_await due;

@@ -18,6 +18,7 @@
 #include "core/net/sockets/address.h"
 #include "core/net/sockets/advertise.h"
 #include "raft/process/cache_size.h"
+#include "raft/process/fatal.h"
 #include "raft/process/host_log.h"
 #include "raft/process/map_file.h"
 #include "raft/process/monitoring.h"
@@ -47,8 +48,7 @@ namespace {
     std::error_code ec;
     ::execv(std::filesystem::read_symlink("/proc/self/exe", ec).c_str(), arguments.data());
     ::execv("/proc/self/exe", arguments.data()); // its file was replaced or removed since
-    log::error("cannot begin again, ending: start it why=\"{}\"", std::strerror(errno));
-    ::_exit(1);
+    fatal("cannot begin again, ending: start it why=\"{}\"", std::strerror(errno));
 }
 
 // The configuration is read anew each time, because its ports may have changed. `old`: where the registry was known to be when
@@ -251,10 +251,8 @@ private:
     // Another server has taken its place in all groups. What runs here knows itself as who it was: the same process begins
     // again, as a new server that may take somebody's place.
     [[noreturn]] void beginAnew() {
-        if (auto done = dir_.giveUp(registryNow()); !done) {
-            log::error("replaced by another server, ending dir={} why=\"{}\"", dir_.path(), done.error().message());
-            ::_exit(1);
-        }
+        if (auto done = dir_.giveUp(registryNow()); !done)
+            fatal("replaced by another server, ending dir={} why=\"{}\"", dir_.path(), done.error().message());
         log::warn("replaced by another server: old data is moved to {}/suspect; beginning anew, empty", dir_.path());
         runAgain(network_.addresses());
     }
@@ -271,17 +269,17 @@ private:
     // --- net::Handler --------------------------------------------------------------------------------------
     void request(const net::Peer& peer, net::Reply reply, net::Message&& message) override {
         const bool server = peer.role == net::Role::kServer;
+        if (!server && (message.kind == net::Kind::kHost || message.kind == net::Kind::kRaft))
+            return reply.fail(Error(Code::NotPermitted, "only servers of this cluster may send this"));
         if (message.kind == net::Kind::kGroup) {
             const u64 token = open_.open(message, std::move(reply));
             server_->arrive(token, {peer.connection, server, peer.protocol, peer.limits}, message.body, effects_);
         } else if (message.kind == net::Kind::kHost) {
-            if (!server) return reply.fail(Error(Code::NotPermitted, "only servers of this cluster may send this"));
             const u64 token = open_.open(message, std::move(reply));
             if (!formatsOurs(message.body))
                 effects_.answerHost(token, {Code::Invalid, options_.name + " is a server of another kind"});
             else server_->hostRequest(now(), token, message.body, effects_);
         } else if (message.kind == net::Kind::kRaft) {
-            if (!server) return reply.fail(Error(Code::NotPermitted, "only servers of this cluster may send this"));
             server_->frame(now(), message.body, effects_);
             reply.send({net::Kind::kRaft, {}, {}}); // nothing to say: only that the next one may come
         } else {
@@ -327,10 +325,7 @@ private:
     Task<> flushFor(u64 number) {
         while (!rows_->settle()) co_await sleepFor(ring_, 50 * kMillisecond);
         const bool fine = co_await rows_->flush(offload_);
-        if (!fine) {
-            log::error("rows cannot be flushed, ending dir={}", dir_.rowsPath());
-            ::_exit(1);
-        }
+        if (!fine) fatal("rows cannot be flushed, ending dir={}", dir_.rowsPath());
         server_->rowsFlushed(now(), number, effects_);
         ring_.prepareSoon(*this);
     }
