@@ -1,6 +1,7 @@
 #include "raft/log/segment_log.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 #include <algorithm>
@@ -32,11 +33,7 @@ void giveBackTail(const std::string& path, u64 used, u64 size) {
 
 } // namespace
 
-std::string SegmentLog::pathOf(u64 segment) const {
-    char name[32];
-    std::snprintf(name, sizeof name, "segment-%012llu", static_cast<unsigned long long>(segment));
-    return dir_ + "/" + name;
-}
+std::string SegmentLog::pathOf(u64 segment) const { return fmt::format("{}/segment-{:012}", dir_, segment); }
 
 // Every block written once: overwriting later changes nothing but data. A spare file has its blocks already.
 Result<int> SegmentLog::makeSegment(const std::string& path, u64 bytes) const {
@@ -201,8 +198,7 @@ Task<Result<>> SegmentLog::nextSegment(const std::vector<RecordToWrite>& records
     }
     if (nextFd_ < 0) co_return Error(Code::NoSpace, "the log in " + dir_ + " cannot grow");
     if (fd_ >= 0) retired_.push_back(fd_);
-    fd_ = nextFd_;
-    nextFd_ = -1;
+    fd_ = std::exchange(nextFd_, -1);
     writer_.openSegment(writer_.segment() + 1, nextBytes_);
     opened_ = ring_.now();
     co_return Ok{};
@@ -270,8 +266,7 @@ Task<Result<>> SegmentLog::append(std::vector<RecordToWrite> records) {
         if (ring_.now().value < opened_.value + kLogBusyNs) newBytes_ = options_.segment_bytes;
         tasks_.spawn(prepareNext());
     }
-    auto done = co_await write(std::move(laid));
-    co_return done;
+    co_return co_await write(std::move(laid));
 }
 
 Task<Result<>> SegmentLog::markSynced() {
@@ -315,8 +310,7 @@ Task<> SegmentLog::storeProgress() {
 Task<Result<>> SegmentLog::begin() {
     if (writer_.begun()) co_return Ok{};
     std::vector<RecordToWrite> nothing;
-    auto done = co_await append(std::move(nothing));
-    co_return done;
+    co_return co_await append(std::move(nothing));
 }
 
 std::vector<u64> SegmentLog::closedSegments() const { return {writer_.closed().begin(), writer_.closed().end()}; }

@@ -64,17 +64,15 @@ Task<> Peers::formRegistry(registry::RegistryConfig config, u32 founders, u64 se
     Monotonic since; // all are there
     while (formless()) {
         std::vector<Found> found = co_await whoIsThere();
-        std::sort(found.begin(), found.end(), [](const Found& a, const Found& b) { return a.name < b.name; });
-        auto same = [](const Found& a, const Found& b) { return a.name == b.name; };
-        const bool twice = std::adjacent_find(found.begin(), found.end(), same) != found.end();
+        std::ranges::sort(found, {}, &Found::name);
+        const bool twice = std::ranges::adjacent_find(found, {}, &Found::name) != found.end();
         // Who is not among those that the configuration names comes to a registry that is there.
-        const bool known = std::any_of(found.begin(), found.end(), [&](const Found& f) { return f.self.store == self; });
-        const bool all = found.size() == founders && !twice && known;
+        const auto own = std::ranges::find(found, self, [](const Found& f) { return f.self.store; });
+        const bool all = found.size() == founders && !twice && own != found.end();
         if (!all) since = Monotonic{};
         else if (since.value == 0) since = ring_.now();
         // One tells all, the others wait for it: their flags may say something else. It may have none that say so.
-        std::size_t place = 0;
-        while (all && found[place].self.store != self) place++;
+        const u64 place = static_cast<u64>(own - found.begin());
         bool told = all && ring_.now().value >= since.value + place * registry::kFormatPrecedence;
         std::map<std::string, u64> stores;
         for (const Found& f : found) stores[f.name] = f.self.store;
