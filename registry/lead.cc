@@ -155,14 +155,11 @@ bool Registry::formatGroups(const store::Reader& r, const Meta& meta, raft::Time
             t.token = ++lastToken_;
             leader.tellHost(server->address.text, net::encodeRequest(format), t.token);
         }
-        if (all && done > row.members.size() / 2 && finished++ < kAssignedTogether) {
-            if (auto at = memory_.assigned.find(row.id); at == memory_.assigned.end() || at->second != meta.version) {
-                memory_.assigned[row.id] = meta.version;
-                SetGroup set{row};
-                set.group.formatted = true;
-                leader.propose(net::encodeRequest(set));
-            }
-        }
+        if (!all || done <= row.members.size() / 2 || finished++ >= kAssignedTogether) return;
+        if (std::exchange(memory_.assigned[row.id], meta.version) == meta.version) return;
+        SetGroup set{row};
+        set.group.formatted = true;
+        leader.propose(net::encodeRequest(set));
     });
     return formatted == wantedShards(r, meta) + 1u;
 }

@@ -170,12 +170,11 @@ void Registry::watchMove(const Moves& all, Age now) {
     if (std::ranges::count(all.groups.at(memory_.move->group).members, memory_.move->from) == 0) {
         log::info("member has moved group={} from={}", numberOf(memory_.move->group), from);
     } else {
-        const char* why =
-            now.value > memory_.moved_at.value + kLongestMoveNs ? "the move takes too long" : all.obstacle(*memory_.move);
+        const bool too_long = now.value > memory_.moved_at.value + kLongestMoveNs;
+        const char* why = too_long ? "the move takes too long" : all.obstacle(*memory_.move);
         if (!why) return;
         // The target counts as new again, so that other servers are tried first.
-        if (const auto to = memory_.heard.find(memory_.move->to.server);
-            to != memory_.heard.end() && now.value > memory_.moved_at.value + kLongestMoveNs)
+        if (const auto to = memory_.heard.find(memory_.move->to.server); too_long && to != memory_.heard.end())
             to->second.since = to->second.at;
         log::warn("member stays group={} server={} why=\"{}\"", numberOf(memory_.move->group), from, why);
     }

@@ -23,36 +23,32 @@ struct Asked {
     Seen seen;
 };
 
+// Sends a request that has no arguments.
 template <class R>
-Task<Result<typename R::Reply>> askOne(net::Pool& pool, net::Address to, net::Kind kind, R request) {
-    net::Message message{kind, net::encodeRequest(request), {}};
-    CO_TRY(const net::Message answer, co_await pool.call(to, std::move(message), kServerLimit));
+Task<Result<typename R::Reply>> askOne(net::Pool& pool, const ServerRow& server) {
+    net::Message message{server.role == ServerRole::kBlocks ? net::Kind::kBlocks : net::Kind::kHost, net::encodeRequest(R{}), {}};
+    CO_TRY(const net::Message answer, co_await pool.call(server.address, std::move(message), kServerLimit));
     typename R::Reply reply{};
     if (!wire::decode(answer.body, reply)) co_return Error(Code::Corrupt, "a reply that does not decode");
     co_return reply;
 }
 
 Task<> askBlocks(Asked& all, ServerRow server) {
-    const blocks::Info request;
-    const auto info = co_await askOne(all.pool, server.address, net::Kind::kBlocks, request);
+    const auto info = co_await askOne<blocks::Info>(all.pool, server);
     if (!info) co_return;
     for (const blocks::DiskInfo& disk : info->disks) all.seen.infos[disk.service.value] = disk;
-    const blocks::Troubles troubles;
-    const auto told = co_await askOne(all.pool, server.address, net::Kind::kBlocks, troubles);
+    const auto told = co_await askOne<blocks::Troubles>(all.pool, server);
     if (told)
         for (const std::string& text : told->troubles) all.seen.troubles.emplace_back(server.name, text);
-    const blocks::GetPaces measured;
-    const auto paces = co_await askOne(all.pool, server.address, net::Kind::kBlocks, measured);
+    const auto paces = co_await askOne<blocks::GetPaces>(all.pool, server);
     if (paces) all.seen.paces[server.name] = *paces;
 }
 
 Task<> askHost(Asked& all, ServerRow server) {
-    const raft::HostStatus request;
-    const auto status = co_await askOne(all.pool, server.address, net::Kind::kHost, request);
+    const auto status = co_await askOne<raft::HostStatus>(all.pool, server);
     if (!status) co_return;
     if (server.role == ServerRole::kShard) all.seen.operations[server.id.value] = status->requests.admitted;
-    const raft::HostTroubles troubles;
-    const auto told = co_await askOne(all.pool, server.address, net::Kind::kHost, troubles);
+    const auto told = co_await askOne<raft::HostTroubles>(all.pool, server);
     if (told)
         for (const std::string& text : told->troubles) all.seen.troubles.emplace_back(server.name, text);
 }

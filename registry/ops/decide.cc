@@ -7,8 +7,7 @@ namespace skua::registry {
 
 bool mayDie(Meta& meta, const std::string& domain, u32 most, Age now) {
     std::erase_if(meta.dead_lately, [&](const DeadDomain& d) { return d.at.value + kHour < now.value; });
-    const auto same = [&](const DeadDomain& d) { return d.domain == domain; };
-    if (std::any_of(meta.dead_lately.begin(), meta.dead_lately.end(), same)) return true;
+    if (std::ranges::count(meta.dead_lately, domain, &DeadDomain::domain) > 0) return true;
     if (meta.dead_lately.size() >= most) return false;
     meta.dead_lately.push_back({domain, now});
     return true;

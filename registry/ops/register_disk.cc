@@ -35,7 +35,6 @@ Result<RegisterDisk::Reply> apply(Context& c, const RegisterDisk& op) {
     const StoredDisk before = row;
     if (row.disk.id.value == 0) {
         row.disk.id = BlockServiceId{++c.meta.last_disk.value};
-        row.uuid = op.uuid;
         row.disk.incarnation = Incarnation{1};
     } else if (row.disk.server != op.server) {
         row.disk.incarnation = nextIncarnation(c.rows, row.disk.incarnation);
