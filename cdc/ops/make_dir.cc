@@ -30,16 +30,14 @@ public:
             case kLock: return lockFreeEntry(op_.dir, op_.name);
             case kCreate: return create(t);
             case kName: return Send{op_.dir.shard(), shard::AddEntry{op_.dir, op_.name, t.dir, t.volume_a}};
-            case kPolicy: {
+            case kPolicy:
                 if (t.policy_a == Policy{} || t.policy_a == t.policy_b) return Skip{};
-                shard::SetParent set;
-                set.dir = t.dir;
-                set.parent = op_.dir;
-                set.resolved = t.policy_a;
-                set.created_in = op_.dir; // it may be elsewhere by now: renamed as soon as it had its name
-                set.created_below = t.policy_b;
-                return Send{t.dir.shard(), set};
-            }
+                // It may be elsewhere by now: renamed as soon as it had its name.
+                return Send{t.dir.shard(), shard::SetParent{.dir = t.dir,
+                                                            .parent = op_.dir,
+                                                            .resolved = t.policy_a,
+                                                            .created_in = op_.dir,
+                                                            .created_below = t.policy_b}};
         }
         return Finish{};
     }

@@ -28,7 +28,6 @@ public:
         if (t.phase >= 2 && nothingToDo(t)) { // forward in name only: give the locks back
             if (t.phase == 2) return unlockEntry(op_.from_dir, op_.from_name);
             if (t.phase == 3 && !sameEntry()) return unlockEntry(op_.to_dir, op_.to_name);
-            if (t.phase == 3) return Skip{};
             return Finish{};
         }
         switch (t.phase) {
