@@ -8,9 +8,7 @@ namespace skua::blocks {
 Task<> readSource(net::Transport& transport, Source& source, ReadKey key, u32 offset, u32 length) {
     constexpr u64 kReadLimit = 10 * kSecond;
     ReadBlock request{source.from.service, source.from.id, offset, length, key};
-    net::Message message;
-    message.kind = net::Kind::kBlocks;
-    message.body = net::encodeRequest(request);
+    net::Message message{net::Kind::kBlocks, net::encodeRequest(request), {}};
     auto answer = co_await transport.call(source.from.address, std::move(message), kReadLimit);
     ReadBlock::Reply reply;
     source.right = answer && wire::decode(answer->body, reply) && answer->payload.size() == length &&

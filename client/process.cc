@@ -43,9 +43,7 @@ Task<Look> lookAt(net::Pool& pool, const Given& given) {
         net::GroupRequest ask;
         ask.group = kRegistryGroup;
         ask.body.value = question;
-        net::Message message;
-        message.kind = net::Kind::kGroup;
-        message.body = wire::encode(ask);
+        net::Message message{net::Kind::kGroup, wire::encode(ask), {}};
         const net::Address to{address};
         auto answer = co_await pool.call(to, std::move(message), kProbe);
         std::string why;

@@ -12,9 +12,7 @@ namespace {
 constexpr u64 kConfirmWithin = 5 * kSecond, kAskLimit = 2 * kSecond, kAskAgain = 10 * kMillisecond;
 
 Task<Result<net::AskAboutKeys::Reply>> askOnce(net::Transport& servers, net::Address to, net::AskAboutKeys ask) {
-    net::Message message;
-    message.kind = net::Kind::kKeys;
-    message.body = wire::encode(ask);
+    net::Message message{net::Kind::kKeys, wire::encode(ask), {}};
     message.level = net::AskAboutKeys::kSince;
     CO_TRY(const net::Message answer, co_await servers.call(to, std::move(message), kAskLimit));
     net::AskAboutKeys::Reply reply;

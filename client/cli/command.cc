@@ -1,5 +1,6 @@
 #include "client/cli/command.h"
 
+#include <dirent.h>
 #include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -163,15 +164,7 @@ std::string shownName(const std::string& name) {
 
 std::string modeText(u32 mode) {
     std::string s = "?rwxrwxrwx";
-    switch (mode & S_IFMT) {
-        case S_IFDIR: s[0] = 'd'; break;
-        case S_IFLNK: s[0] = 'l'; break;
-        case S_IFIFO: s[0] = 'p'; break;
-        case S_IFSOCK: s[0] = 's'; break;
-        case S_IFCHR: s[0] = 'c'; break;
-        case S_IFBLK: s[0] = 'b'; break;
-        default: s[0] = '-';
-    }
+    s[0] = "-pc-d-b---l-s---"[IFTODT(mode)]; // by the DT_ number of the type
     for (int i = 0; i < 9; i++)
         if (!(mode >> (8 - i) & 1)) s[static_cast<std::size_t>(i + 1)] = '-';
     if (mode & S_ISUID) s[3] = mode & S_IXUSR ? 's' : 'S';

@@ -84,9 +84,7 @@ Task<> askForMap(net::Pool& pool, std::string& address) {
     net::GroupRequest question;
     question.group = kRegistryGroup;
     question.body.value = net::encodeRequest(registry::GetMap{});
-    net::Message message;
-    message.kind = net::Kind::kGroup;
-    message.body = wire::encode(question);
+    net::Message message{net::Kind::kGroup, wire::encode(question), {}};
     const net::Address to{address};
     const auto answer = co_await pool.call(to, std::move(message), kSecond);
     if (answer) address.clear();

@@ -19,21 +19,14 @@ struct LsFlags {
     bool all = false, lengthy = false, directory = false, human = false, json = false, one = false;
 };
 
-std::string userName(u32 uid) {
-    static std::map<u32, std::string> known;
-    auto& name = known[uid];
+// Of a user or a group. It is the number if this machine has no name for it.
+template <class Row>
+std::string nameOfId(u32 id, Row* (*find)(u32), char* Row::* field) {
+    static std::map<u32, std::string> known; // one for each kind of Row
+    auto& name = known[id];
     if (name.empty()) {
-        const passwd* p = getpwuid(uid);
-        name = p ? p->pw_name : std::to_string(uid);
-    }
-    return name;
-}
-std::string groupName(u32 gid) {
-    static std::map<u32, std::string> known;
-    auto& name = known[gid];
-    if (name.empty()) {
-        const group* g = getgrgid(gid);
-        name = g ? g->gr_name : std::to_string(gid);
+        const Row* row = find(id);
+        name = row ? row->*field : std::to_string(id);
     }
     return name;
 }
@@ -42,8 +35,9 @@ std::string line(const LsFlags& f, const client::Listed& e) {
     const Attributes a = e.attributes.value_or(Attributes{});
     char text[160];
     const std::string size = f.human ? humanBytes(a.size) : std::to_string(a.size);
-    std::snprintf(text, sizeof text, "%s %3u %-8s %-8s %12s %s ", modeText(a.mode).c_str(), a.nlink, userName(a.uid).c_str(),
-                  groupName(a.gid).c_str(), size.c_str(), humanTime(a.mtime).c_str());
+    std::snprintf(text, sizeof text, "%s %3u %-8s %-8s %12s %s ", modeText(a.mode).c_str(), a.nlink,
+                  nameOfId(a.uid, getpwuid, &passwd::pw_name).c_str(), nameOfId(a.gid, getgrgid, &group::gr_name).c_str(),
+                  size.c_str(), humanTime(a.mtime).c_str());
     return text;
 }
 
