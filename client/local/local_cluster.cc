@@ -40,6 +40,8 @@ constexpr u64 kHeldMs = 2'000;    // until a folder is let go that nobody we kno
 constexpr u64 kListenMs = 10'000; // until a daemon listens
 
 // The same port again, if nobody took it meanwhile: clients and servers that know it go on at once.
+constexpr const char* kAnyPort = "127.0.0.1:0";
+
 bool canListen(const std::string& address) {
     const auto at = net::parseAddress({address});
     if (!at || !address.starts_with("127.0.0.1:")) return false;
@@ -262,7 +264,7 @@ Result<std::string> LocalCluster::setAside(const LocalProcess& process) const {
 
 LocalProcess LocalCluster::daemon(const std::string& name, const std::string& program, const host::Command& options) const {
     host::Command command{program, "--config", configPath(), "--log", logPath(name)};
-    command.insert(command.end(), {"--listen", "127.0.0.1:0", "--address-file", addressPath(name)});
+    command.insert(command.end(), {"--listen", kAnyPort, "--address-file", addressPath(name)});
     command.insert(command.end(), options.begin(), options.end());
     return {name, command};
 }
@@ -275,15 +277,19 @@ Result<Started> LocalCluster::serve(LocalProcess process, u64 watch_ms) const {
     TRY(process.command[0], host::findProgram(fs::path(process.command[0]).filename()));
     const std::string before = address(process.name);
     // The kernel lets go of a killed process's sockets a moment after it is gone (io_uring ends in the background).
-    const bool free = !before.empty() && waitUntil(300, [&] { return canListen(before); });
-    for (std::size_t i = 0; i + 1 < process.command.size(); i++)
-        if (process.command[i] == "--listen") process.command[i + 1] = free ? before : "127.0.0.1:0";
+    std::string listen = !before.empty() && waitUntil(300, [&] { return canListen(before); }) ? before : kAnyPort;
     // The old address goes aside: if the start fails, the next one tries it again.
     const std::string kept = addressPath(process.name) + ".old";
     if (!before.empty()) std::rename(addressPath(process.name).c_str(), kept.c_str());
-    TRY_OK(start(process));
-    if (!waitUntil(kListenMs, [&] { return !address(process.name).empty() || !running(process.name); }))
-        return Error(Code::Unavailable, process.name + " runs, but does not accept connections: " + lastLogLine(process.name));
+    do { // Another process may take the old port before the server has opened it.
+        for (std::size_t i = 0; i + 1 < process.command.size(); i++)
+            if (process.command[i] == "--listen") process.command[i + 1] = listen;
+        TRY_OK(start(process));
+        if (!waitUntil(kListenMs, [&] { return !address(process.name).empty() || !running(process.name); }))
+            return Error(Code::Unavailable,
+                         process.name + " runs, but does not accept connections: " + lastLogLine(process.name));
+    } while (address(process.name).empty() && lastLogLine(process.name).contains(before + " is in use") &&
+             std::exchange(listen, kAnyPort) != kAnyPort);
     if (address(process.name).empty()) {
         std::rename(kept.c_str(), addressPath(process.name).c_str());
         return Error(Code::Unavailable, process.name + " ended while it started: " + lastLogLine(process.name));

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Files that miss blocks are shown, and those who wait for a registry that moved go on."""
-import json, os, pathlib, socket, subprocess, sys, time
+import json, os, pathlib, socket, subprocess, sys, time, pathlib, shutil
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, can_mount, limit, main, promise, wait_for
@@ -74,6 +74,31 @@ def moved(c, name):
     wait_for(bound, 20, f"the port of {name}")
     taken.listen(64)        # and never answers
     return taken
+
+
+PORT_THIEF = """#!{python}
+import os, socket, sys
+port = int(sys.argv[sys.argv.index("--listen") + 1].split(":")[1])
+if port:
+    taken = socket.create_server(("127.0.0.1", port))
+    taken.set_inheritable(True)
+os.execv("{program}", sys.argv)
+"""
+
+
+@promise
+def a_server_starts_at_another_port_if_its_own_is_taken_while_it_starts():
+    with Cluster(disks=3, shards=1) as c:
+        c.kill("blocks-1")
+        programs = pathlib.Path(c.dir).parent / "programs"      # `skua` starts the servers that lie beside it
+        programs.mkdir()
+        shutil.copy(c.binary(), programs)
+        thief = programs / "skua-blocks"
+        thief.write_text(PORT_THIEF.format(python=sys.executable, program=pathlib.Path(c.binary()).resolve().with_name("skua-blocks")))
+        thief.chmod(0o755)
+        done = subprocess.run([programs / "skua", "cluster", "start", "--dir", c.dir, "blocks-1"], env=c.env, capture_output=True, timeout=limit(60))
+        assert done.returncode == 0, done.stderr
+        wait_for(lambda: all(d["up"] for d in c.status()["disks"]), 20, "the disk")
 
 
 @promise
