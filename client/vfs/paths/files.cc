@@ -5,6 +5,7 @@
 #include "client/data/edit.h"
 #include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/privileges.h"
+#include "client/vfs/paths/removable.h"
 
 namespace skua::client {
 
@@ -79,9 +80,8 @@ Task<Result<Attributes>> FileSystem::mkdir(std::string path, Creator creator, bo
 }
 
 Task<Result<>> FileSystem::rmdir(std::string path, bool now) {
-    CO_TRY(Place place, co_await resolveExisting(client_.metadata, path, Follow::kNotLast));
+    CO_TRY(Place place, co_await resolveRemovable(client_.metadata, path));
     if (!place.isDirectory()) co_return Error(Code::NotDirectory, place.path);
-    if (place.name.empty()) co_return Error(Code::NotPermitted, "the root directory cannot be removed");
     CO_TRY_OK_AT(place.path, co_await rmdirAt(place.dir, place.name, now));
     co_return Ok{};
 }

@@ -2,6 +2,7 @@
 
 #include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/path_walk.h"
+#include "client/vfs/paths/removable.h"
 #include "core/base/text.h"
 #include "core/data/names.h"
 
@@ -101,6 +102,15 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
 Task<Result<Place>> resolveExisting(Metadata& metadata, std::string path, Follow follow) {
     CO_TRY(Place place, co_await resolve(metadata, path, follow));
     if (!place.exists()) co_return Error(Code::NotFound, place.path);
+    co_return place;
+}
+
+Task<Result<Place>> resolveRemovable(Metadata& metadata, std::string path) {
+    const std::string name = lastName(path), bare = joinPath(parentOf(path), name);
+    CO_TRY(Place place, co_await resolveExisting(metadata, bare, Follow::kNotLast));
+    if (place.name.empty()) co_return Error(Code::NotPermitted, "the root directory cannot be removed");
+    if (name == "." || name == "..") co_return pathError(Code::Invalid, path + ": to remove " + place.path + ", write that path");
+    if (path.ends_with('/') && !place.isDirectory()) co_return Error(Code::NotDirectory, place.path);
     co_return place;
 }
 

@@ -115,5 +115,18 @@ TEST(Walk, PoliciesRemovalAndPurgingWorkOnManyDirectoriesAtOnce) {
     EXPECT_LT(tree.roundTripsSince(start), kSome / 2);
 }
 
+TEST(Removal, RefusesPathsThatDoNotEndInTheDirectorysOwnName) {
+    Tree tree;
+    tree.grow(3, 1);
+    ASSERT_TRUE(tree.run(tree.fs.symlink("d1/d2", "/t/link", {})));
+    for (const char* path : {"/t/d1/d2/..", "/t/d1/d2/.", "/t/d1/d2/./", "/t/link/", "/t/link/.", "/t/..", "/"}) {
+        EXPECT_FALSE(tree.run(client::removeTree(tree.fs, path))) << path;
+        EXPECT_FALSE(tree.run(tree.fs.rmdir(path))) << path;
+        ASSERT_TRUE(tree.run(tree.fs.stat("/t/d1/d2"))) << path;
+    }
+    EXPECT_EQ(tree.run(client::removeTree(tree.fs, "/t/link")).value(), 1u);
+    EXPECT_EQ(tree.run(client::removeTree(tree.fs, "/t/d1/../d1//")).value(), 2u);
+}
+
 } // namespace
 } // namespace skua::test
