@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <cstring>
 #include "core/base/version.h"
-#include "fuse/kernel/abi.h"
 #include "fuse/mount.h"
 #include "fuse/waiting.h"
 

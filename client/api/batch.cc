@@ -166,14 +166,10 @@ private:
         const u64 back = u64{0} - static_cast<u64>(range.offset);
         const u64 from = range.offset < 0 ? end - std::min(end, back) : std::min(end, static_cast<u64>(range.offset));
         const u64 size = std::min(range.size, end - from);
-        if (size <= kLargeRange) {
-            co_await readSteps(source, index, from, size);
-            co_return;
-        }
-        auto turn = large_.acquire();
-        co_await turn;
+        const bool large = size > kLargeRange;
+        if (large) co_await large_.acquire();
         co_await readSteps(source, index, from, size);
-        large_.release();
+        if (large) large_.release();
     }
 
     Task<> readSteps(Source& source, std::size_t index, u64 from, u64 size) {

@@ -1,6 +1,7 @@
 #include "client/tree/listings_ahead.h"
 
 #include <algorithm>
+#include "client/tree/walker.h"
 
 namespace skua::client {
 
@@ -26,9 +27,9 @@ Task<> ListingsAhead::readFirstPage(Order::iterator at) {
     if (at->skipped) {
         skipped_.erase(at);
     } else {
-        if (page) at->entries = std::move(*page);
-        else at->outcome = page.error();
-        if (page && at->pages.ended()) completed(at);
+        at->outcome = page ? checkDepth(at->depth) : page.error();
+        if (at->outcome) at->entries = std::move(*page);
+        if (at->outcome && at->pages.ended()) completed(at);
         at->read.set();
     }
     readAhead();

@@ -1,7 +1,6 @@
 #include "client/tree/past_walk.h"
 
 #include <algorithm>
-#include "client/client.h"
 #include "client/tree/walker.h"
 #include "client/vfs/paths/path.h"
 #include "core/data/name_order.h"

@@ -23,9 +23,8 @@ Task<> walkInto(Walking& w, Walked at) {
     if (w.walk.after) co_await w.walker.visit(w.changes, runAfter(w.walk, at));
     if (!at.attributes.inode.isDirectory()) co_return;
     if (at.depth < w.walk.depth_most) {
-        const Result<> depth = checkDepth(at.depth);
-        Result<std::vector<shard::DirEntry>> all = depth ? Error(Code::NotFound) : depth.error();
-        if (go && depth) all = co_await w.listings.take();
+        Result<std::vector<shard::DirEntry>> all = Code::NotFound;
+        if (go) all = co_await w.listings.take();
         else w.listings.skip();
         if (!all && all.code() != Code::NotFound) {
             if (w.walk.unreadable) w.walk.unreadable(withPath(all.error(), at.path));

@@ -1,6 +1,5 @@
 #include "raft/rows/rows_sender.h"
 
-#include "core/net/frame.h"
 #include "core/wire/key.h"
 #include "raft/rows/replica_rows.h"
 

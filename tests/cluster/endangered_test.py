@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Files that miss blocks are shown, and those who wait for a registry that moved go on."""
-import json, os, pathlib, socket, subprocess, sys, time, pathlib, shutil
+import json, os, pathlib, shutil, socket, subprocess, sys, time
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 from harness import Cluster, can_mount, limit, main, promise, wait_for

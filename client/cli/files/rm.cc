@@ -20,9 +20,8 @@ Task<Result<>> rm(FileSystem& fs, std::string path, const RmFlags& flags) {
     } else {
         done = co_await fs.unlink(path, flags.now);
         if (done.code() == Code::IsDirectory && flags.directory) done = co_await fs.rmdir(path, flags.now);
-        else if (done.code() == Code::IsDirectory)
-            done =
-                client::pathError(Code::IsDirectory, path + "; use -r to remove it with everything in it, or -d if it is empty");
+        if (done.code() == Code::IsDirectory)
+            co_return client::pathError(done.code(), path + "; use -r to remove it with everything in it, or -d if it is empty");
     }
     if (done.code() == Code::NotFound && flags.force) co_return Ok{};
     co_return done;

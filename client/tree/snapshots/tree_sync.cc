@@ -6,7 +6,6 @@
 #include "client/vfs/paths/path_error.h"
 #include "core/base/config.h"
 #include "core/data/name_order.h"
-#include "core/data/names.h"
 
 namespace skua::client {
 
