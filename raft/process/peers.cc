@@ -24,6 +24,7 @@ void Peers::sendFrame(ServerId to, std::string body) {
     if (way.under_way >= kMostFrames) return;
     way.under_way++;
     way.asked = ring_.now();
+    // NOLINTNEXTLINE(bugprone-use-after-move): post() takes the message only if it returns true.
     tasks_.spawn(carryFrame(to, address, std::move(message)));
 }
 
