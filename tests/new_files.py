@@ -15,7 +15,7 @@ sys.path.insert(0, f"{ROOT}/tools")
 import join
 
 FIRST = "7b0b4ae"
-CHECKED = "60bebff"     # everything was fine there; what has not changed since is not checked again
+CHECKED = "cad78d4"     # everything was fine there; what has not changed since is not checked again
 TIDY = """bugprone-use-after-move bugprone-dangling-handle bugprone-infinite-loop bugprone-unused-raii bugprone-inaccurate-erase
 bugprone-undefined-memory-manipulation bugprone-suspicious-memset-usage bugprone-string-constructor bugprone-swapped-arguments
 bugprone-return-const-ref-from-parameter bugprone-integer-division bugprone-too-small-loop-variable bugprone-terminating-continue
