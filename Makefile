@@ -10,7 +10,7 @@
 #   make bench-rig     figures on slow disks and links, as root; PARTS="large slow" runs some, RECORD=1 writes them to docs/
 #   make scale         simulate 30,000 disks and 100,000 clients; RECORD=1 writes the figures to docs/
 #   make deps          install all that tests and checks need  make format, make lint
-#   make protocol     docs/protocol.md from the declarations
+#   make reference     the generated pages of docs/reference
 #   make dist          an archive for any Linux, build/skua-VERSION-linux-ARCHITECTURE.tar.gz
 #   make deb           a Debian package of the same programs   make wheel       the Python package
 #   make install PREFIX=/usr/local DESTDIR=                    make uninstall, make clean, make help
@@ -75,7 +75,7 @@ endif
 CXXFLAGS += $(EXTRA)
 LDFLAGS += -Wl,--as-needed,--gc-sections
 # Tests link the shared libraries. The programs carry theirs inside, so that they run on other distributions, too; they need
-# only the C library and ISA-L, which is installed beside them (docs/programs.md).
+# only the C library and ISA-L, which is installed beside them.
 LIBS_CORE := -luring -lrocksdb -lisal -lxxhash -lssl -lcrypto -lpthread
 LIBS := $(LIBS_CORE) $(if $(SAN),,-ljemalloc)
 LINK ?= $(if $(SAN),shared,static)
@@ -99,30 +99,31 @@ endif
 # --- what is built from what --------------------------------------------------------------------------
 # A program is its main file and the libraries of the folders it may know (tests/lint.py checks).
 sources = $(sort $(filter-out %/main.cc,$(shell find $(1) -name '*.cc')))
-$(foreach l,raft shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
+$(foreach l,raft registry shard cdc blocks fuse,$(eval LIB_$(l) := $(call sources,$(l))))
 # What every program needs to talk to the registry.
-LIB_map    := registry/map_client.cc registry/messages.cc
-LIB_registry := $(filter-out $(LIB_map),$(call sources,registry))
+LIB_map    := $(call sources,core/cluster)
 # It brings RocksDB, which the mount, the gateway and libskua do without.
 LIB_store  := $(call sources,core/store)
-LIB_core   := $(filter-out $(LIB_store),$(call sources,core))
+LIB_core   := $(filter-out $(LIB_store) $(LIB_map),$(call sources,core))
 # The parts of `skua` that handle every row of a cluster, a listing or a mirror, or that measure. They are optimised.
-LIB_bulk   := $(addprefix client/admin/,backup_file.cc fsck_join.cc sorted_records.cc) \
+LIB_bulk   := $(addprefix client/admin/,backup/backup_file.cc check/fsck_join.cc check/sorted_records.cc) \
     $(addprefix client/cli/,bench/bench_io_run.cc bench/bench_meta.cc command.cc files/find.cc files/ls.cc) \
     $(addprefix client/tree/snapshots/,changes.cc copy_progress.cc file_copies.cc images.cc mirror.cc restore.cc scratch_rows.cc tree_sync.cc)
 LIB_cli    := $(filter-out $(LIB_bulk),$(call sources,client/cli))
-LIB_mounts := $(call sources,client/mounts)
-LIB_keys   := $(addprefix client/admin/,calls.cc keys.cc lookup.cc)
+LIB_local  := $(call sources,client/local)
+LIB_setup  := $(call sources,client/setup)
+LIB_mounts := $(call sources,client/host client/mounts)
+LIB_keys   := $(addprefix client/admin/,calls.cc keys.cc lookup.cc sentences.cc)
 LIB_admin  := $(filter-out $(LIB_bulk) $(LIB_keys),$(call sources,client/admin))
 LIB_api    := $(call sources,client/api)
-LIB_client := $(filter-out $(foreach l,bulk cli mounts keys admin api,$(LIB_$(l))),$(call sources,client))
+LIB_client := $(filter-out $(foreach l,bulk cli local setup mounts keys admin api,$(LIB_$(l))),$(call sources,client))
 LIB_s3protocol := $(call sources,s3/protocol)
 LIB_s3     := $(filter-out $(LIB_s3protocol),$(call sources,s3))
-LIB_sim    := $(sort $(wildcard tests/sim/*.cc))
+LIB_sim    := $(call sources,tests/sim) tests/sim/main.cc tests/common/shard_invariants.cc
 LIB_scale  := $(sort $(wildcard tests/scale/*.cc))
-PRODUCT := core store map raft registry shard cdc blocks client bulk admin keys mounts cli fuse s3protocol s3
+PRODUCT := core store map raft registry shard cdc blocks client bulk admin keys mounts setup local cli fuse s3protocol s3
 LIBRARIES := $(PRODUCT) api sim scale
-UNOPTIMISED := admin keys mounts cli
+UNOPTIMISED := admin keys mounts setup local cli
 
 $(foreach l,core store s3protocol,$(eval HEADER_$(l) := tools/precompiled/core.h))
 $(foreach l,map raft registry cdc blocks,$(eval HEADER_$(l) := tools/precompiled/server.h))
@@ -132,7 +133,7 @@ $(foreach l,sim scale,$(eval HEADER_$(l) := tests/precompiled/simulator.h))
 HEADER_shard := tools/precompiled/shard.h
 
 PROGRAMS := skua skua-registry skua-cdc skua-shard skua-blocks skua-fuse skua-s3
-USES_skua          := cli admin keys mounts bulk client map store core
+USES_skua          := cli local setup admin keys mounts bulk client map store core
 USES_skua-registry := registry raft map store core
 USES_skua-cdc      := cdc raft map store core
 USES_skua-shard    := shard raft map store core

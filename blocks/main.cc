@@ -20,10 +20,10 @@
 #include "core/base/log.h"
 #include "core/base/version.h"
 #include "core/data/disk_class.h"
-#include "core/net/address.h"
-#include "core/net/advertise.h"
 #include "core/net/pool.h"
 #include "core/net/server.h"
+#include "core/net/sockets/address.h"
+#include "core/net/sockets/advertise.h"
 
 namespace skua::blocks {
 namespace {
@@ -42,11 +42,9 @@ int fail(const Error& e) {
     return 1;
 }
 
-std::string baseName(const std::string& path) {
-    const std::size_t end = path.find_last_not_of('/');
-    if (end == path.npos) return "blocks";
-    const std::size_t begin = path.find_last_of('/', end);
-    return path.substr(begin == path.npos ? 0 : begin + 1, end - (begin == path.npos ? 0 : begin + 1) + 1);
+std::string baseName(std::string path) {
+    path.erase(path.find_last_not_of('/') + 1);
+    return path.empty() ? "blocks" : path.substr(path.find_last_of('/') + 1);
 }
 
 Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& service, Workers& workers) {
@@ -56,7 +54,6 @@ Task<> waitForEnd(Signals& signals, Ring& ring, net::Server& server, Service& se
     co_await server.stop();
     co_await service.leave(kStopPatienceNs);
     ring.stop();
-    co_return Ok{};
 }
 
 Task<> tellWatchers(Ring& ring, net::Monitor& monitor, const Service& service, const net::Server& server) {
@@ -244,15 +241,15 @@ int start(int argc, char** argv) {
     make.positional("DIR", dirs, "Empty folders");
 
     Flags& look = flags.command("inspect", "Shows and verifies a disk whose server is stopped");
-    std::string dir;
-    bool check = false, list = false, json = false;
-    look.positional("DIR", dir, "The disk");
-    look.flag("--check", check, "Read every block and verify its checksums");
-    look.flag("--list", list, "Print a line for each block");
-    look.flag("--json", json, "Print JSON");
+    InspectOptions inspected;
+    look.positional("DIR", inspected.dir, "The disk");
+    look.flag("--check", inspected.check, "Read every block and verify its checksums");
+    look.flag("--list", inspected.list, "Print a line for each block");
+    look.flag("--json", inspected.json, "Print JSON");
 
     Flags& measure = flags.command("bench", "Measures the disk under PATH");
     DiskBenchOptions b;
+    bool json = false;
     measure.positional("PATH", b.path, "A folder");
     measure.option("--mib", b.mib, kInMib, "Size of the file, MiB");
     measure.option("--depth", b.depth, "Number of small requests at the same time");
@@ -261,7 +258,7 @@ int start(int argc, char** argv) {
 
     flags.parse(argc, argv);
     if (make.chosen()) return format(config, cluster, capacity, dirs);
-    if (look.chosen()) return inspect(dir, list, check, json);
+    if (look.chosen()) return inspect(inspected);
     if (measure.chosen()) return bench(b, json);
     return run(r);
 }

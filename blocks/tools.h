@@ -9,8 +9,12 @@
 namespace skua::blocks {
 
 // Prints what is on a stopped disk; `check` reads every block and compares its sums (a bad one is marked).
-// Exit status: 0, or 1 if something is wrong.
-int inspect(const std::string& dir, bool list, bool check, bool json);
+// With `json`, the lines about what is wrong or bad go to standard error. Exit status: 0, or 1 if something is wrong.
+struct InspectOptions {
+    std::string dir;
+    bool list = false, check = false, json = false;
+};
+int inspect(const InspectOptions& options);
 
 // The raw disk under PATH (a folder that is there; a file without a name is made in it), by io_uring and O_DIRECT, without
 // anything of ours between: the figures that others are compared with.

@@ -36,7 +36,7 @@
 #include "core/base/log.h"
 #include "core/base/machine.h"
 #include "core/base/version.h"
-#include "fuse/cache/page_drops.h"
+#include "fuse/cache/notifier.h"
 #include "fuse/control.h"
 #include "fuse/kernel/guard.h"
 #include "fuse/kernel/operations.h"
@@ -118,8 +118,7 @@ Result<> checkMountpoint(const std::string& point) {
 
 // The kernel reads ahead 128 KiB, or what is said here.
 void raiseReadAhead(const Session& session) {
-    std::ofstream file("/sys/class/bdi/" + session.number() + "/read_ahead_kb");
-    if (file) file << "1024\n";
+    std::ofstream("/sys/class/bdi/" + session.number() + "/read_ahead_kb") << "1024\n";
 }
 
 void pinHere() {
@@ -127,20 +126,6 @@ void pinHere() {
     CPU_ZERO(&one);
     CPU_SET(static_cast<unsigned>(std::max(0, sched_getcpu())), &one);
     if (sched_setaffinity(0, sizeof one, &one) != 0) log::warn("not pinned error={}", std::strerror(errno));
-}
-
-Task<> expireNames(Offload& telling, const Session& session, const Caches::KernelNames& names) {
-    auto job = telling.run([&session, &names] {
-        for (const auto& [dir, name] : names) session.expireName(dir, name);
-    });
-    co_await job;
-    co_return Ok{};
-}
-
-Task<> offThread(Offload& telling, const Session& session, const Caches::Job& work) {
-    auto job = telling.run([&session, &work] { work(session); });
-    co_await job;
-    co_return Ok{};
 }
 
 struct Life {
@@ -181,7 +166,6 @@ Task<> watchWaiting(Life& life) {
         auto next = life.told.wait(life.ring, kLookEvery);
         told = co_await next;
     }
-    co_return Ok{};
 }
 
 Task<> tellWatchers(Life& life) {
@@ -190,7 +174,6 @@ Task<> tellWatchers(Life& life) {
         auto next = life.told.wait(life.ring, net::kObserveNs);
         told = co_await next;
     }
-    co_return Ok{};
 }
 
 Task<> awaitSignal(Life& life) {
@@ -198,17 +181,14 @@ Task<> awaitSignal(Life& life) {
     std::signal(SIGTERM, SIG_IGN); // a shutdown sends several, and none may cut the commits short
     if (which > 0) log::info("leaving signal={}", which);
     life.told.set();
-    co_return Ok{};
 }
 
 Task<> awaitEnd(Life& life) {
     auto ended = life.session.ended().wait();
     (void)co_await ended;
-    life.mount.client.metadata.watches().stop(); // the kernel takes no more notices
-    life.mount.session = nullptr;
+    life.mount.client.metadata.watches.stop(); // the kernel takes no more notices
     life.control.stopListening();
     life.told.set();
-    co_return Ok{};
 }
 
 // True: all that there was is committed, or was refused. False: a server is away for longer than that.
@@ -240,10 +220,8 @@ Task<> live(Life& life) {
     all.spawn(watchWaiting(life));
     all.spawn(life.control.serve());
     if (!life.settings.mount.monitor.empty()) all.spawn(tellWatchers(life));
-    {
-        auto told = life.told.wait();
-        (void)co_await told;
-    }
+    auto told = life.told.wait();
+    (void)co_await told;
     std::thread unmounting;
     if (!life.session.ended().isSet()) {
         (void)co_await commitWithin(life, kSoonGrace); // whatever comes later, this much is safe
@@ -257,26 +235,25 @@ Task<> live(Life& life) {
             (void)co_await aborted;
         }
     }
-    bool finished = co_await commitWithin(life, kCommitGrace);
-    if (finished && life.session.ended().isSet()) {
+    const bool committed = co_await commitWithin(life, kCommitGrace);
+    bool finished = false;
+    if (committed && life.session.ended().isSet()) {
         auto answered = life.session.finished().wait(life.ring, kUsersGrace);
         finished = co_await answered;
-        if (finished) {
-            releaseLocksOfClosedFiles(life.mount);
-            auto done = std::make_shared<Event>();
-            all.spawn(life.mount.vfs.finish(done));
-            auto ending = done->wait(life.ring, kLastGrace);
-            finished = co_await ending;
-        }
-    } else {
-        finished = false;
+    }
+    if (finished) {
+        releaseLocksOfClosedFiles(life.mount);
+        auto done = std::make_shared<Event>();
+        all.spawn(life.mount.vfs.finish(done));
+        auto ending = done->wait(life.ring, kLastGrace);
+        finished = co_await ending;
     }
     if (finished) {
         if (unmounting.joinable()) unmounting.join();
         life.signals.dismiss();
         sayHowItEnded(life);
         (void)co_await all.all();
-        co_return Ok{};
+        co_return;
     }
     // A request still waits for a server.
     life.guard.abortConnection();
@@ -327,32 +304,18 @@ int serveMount(Settings& settings) {
     if (wanted.pin) pinHere();
 
     Offload telling(ring, kTellers, "pages"); // outlives the mount's tasks
-    PageDrops pages(telling);
     Mount mount((*process)->client(), wanted);
-    const std::string words = libfuseOptions(wanted);
-    fuse_args args = FUSE_ARGS_INIT(0, nullptr);
-    fuse_opt_add_arg(&args, "skua-fuse");
-    fuse_opt_add_arg(&args, "-o");
-    fuse_opt_add_arg(&args, words.c_str());
-    fuse_opt_add_arg(&args, "-o");
-    fuse_opt_add_arg(&args, sourceOption(settings.source).c_str());
-    SessionOptions how;
-    how.io_uring = wanted.transport != MountOptions::Transport::kDevFuse;
-    how.depth = wanted.depth;
-    how.zero_copy = wanted.zero_copy;
-    auto session = Session::make(ring, (*process)->loops(), args, operations(), &mount, settings.mountpoint, how);
-    fuse_opt_free_args(&args);
+    const SessionOptions how{.mountpoint = settings.mountpoint,
+                             .libfuse = libfuseOptions(wanted, settings.source),
+                             .io_uring = wanted.transport != MountOptions::Transport::kDevFuse,
+                             .depth = wanted.depth};
+    auto session = Session::make(ring, (*process)->loops(), operations(), &mount, how);
     if (!session) return fail(settings, session.error());
     if (auto set = client::completeMount(settings.mountpoint, wanted.flags); !set) return fail(settings, set.error());
     if (wanted.transport == MountOptions::Transport::kIoUring && !(*session)->overIoUring())
         log::warn("io_uring is not available for FUSE; switch it on with: echo 1 > /sys/module/fuse/parameters/enable_uring");
-    mount.session = (*session)->raw();
-    mount.dropPages = [&mount, &pages, &served = **session](u64 ino) { return pages.drop(mount, served, ino); };
-    mount.caches.offThread = [&telling, &served = **session](const Caches::Job& job) { return offThread(telling, served, job); };
-    if ((*session)->expiresNames())
-        mount.caches.expireNames = [&telling, &served = **session](const Caches::KernelNames& names) {
-            return expireNames(telling, served, names);
-        };
+    Notifier notifier(mount, **session, telling);
+    mount.notifier = &notifier;
     mount.directIo = (*session)->directIo() && !wanted.cached;
     if (wanted.direct_read && !mount.directIo) log::warn("-o direct_read_mib has no effect, because it needs Linux 6.6");
     mount.vfs.accessTimes.flags = [point = settings.mountpoint] {
@@ -363,13 +326,12 @@ int serveMount(Settings& settings) {
     Guard guard((*session)->number());
     Control control(ring, mount, **session);
     if (settings.background) leaveCallersOutput();
-    log::info("mounted at={} transport={} zero_copy_queues={} version={}", settings.mountpoint, (*session)->transport(),
-              (*session)->zeroCopyQueues(), kRelease);
+    log::info("mounted at={} transport={} version={}", settings.mountpoint, (*session)->transport(), kRelease);
     tell(settings, std::string("ok transport=") + (*session)->transport());
     mount.startBackground();
     const client::KeyWarnings key_warnings(**process);
     (*process)->client().services.setWaiting([&waiting](const std::string& missing) { waiting.disks(missing); });
-    (*process)->client().metadata.caller().setWaiting([&waiting](GroupId group, bool waits) { waiting.group(group, waits); });
+    (*process)->client().metadata.caller.setWaiting([&waiting](GroupId group, bool waits) { waiting.group(group, waits); });
     mount.interrupts.serversMissing = [&waiting] { return waiting.any(); };
     Life life{ring, **session, mount, signals, waiting, settings, monitor, guard, control};
     (void)(*process)->run(live(life));
@@ -452,7 +414,6 @@ int main(int argc, char** argv) {
     if (!settings.monitor.empty()) settings.mount.monitor = settings.monitor;
     for (std::string* file : {&settings.waiting_file, &settings.lost_file, &settings.clean_file, &settings.common.log_file})
         if (!file->empty()) *file = std::filesystem::absolute(*file).string();
-    if (geteuid() == 0) settings.mount.allow_other = true;
     settings.mountpoint = kernelPathOf(settings.places.back());
 
     if (settings.mount.remount) {

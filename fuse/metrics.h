@@ -1,4 +1,5 @@
-// Metrics: what the kernel asked of a mount and how it was answered, for those who watch the mount (core/net/monitor.h).
+// Metrics: what the kernel asked of a mount and how it was answered, for those who watch the mount
+// (core/net/monitoring/monitor.h).
 //
 // One thread, that of the mount.
 #pragma once
@@ -6,7 +7,7 @@
 #include <array>
 #include <map>
 #include <string>
-#include "core/net/monitor.h"
+#include "core/net/monitoring/monitor.h"
 
 namespace skua::fuse {
 
@@ -27,7 +28,7 @@ private:
     static constexpr std::array<double, 6> kLimits = {0.0001, 0.001, 0.01, 0.1, 1, 10}; // seconds
     struct Operation {
         std::array<u64, kLimits.size() + 1> within{}; // the last: longer than all limits
-        u64 count = 0, ns = 0;
+        u64 ns = 0;
     };
     std::map<u32, Operation> operations_; // by opcode
     std::map<int, u64> errors_;           // by errno

@@ -49,9 +49,9 @@ Switches switchesOf(MountOptions& o) {
     return {
         {"io_uring", [&o](bool on) { o.transport = on ? Transport::kIoUring : Transport::kDevFuse; }},
         {"dev_fuse", [&o](bool on) { o.transport = on ? Transport::kDevFuse : Transport::kAutomatic; }},
-        {"zero_copy", [&o](bool on) { o.zero_copy = on; }},
+        {"zero_copy", [](bool) {}}, // Lines in /etc/fstab may have it.
         {"pin", [&o](bool on) { o.pin = on; }},
-        {"allow_other", [&o](bool on) { o.allow_other = on, o.owner_only = !on; }},
+        {"allow_other", [&o](bool on) { o.allow_other = on; }},
         {"remount", [&o](bool on) { o.remount = on; }},
         {"writeback", [](bool) {}}, // see operations.cc
         {"cached", [&o](bool on) { o.cached = on; }},
@@ -144,7 +144,7 @@ std::string optionHelp() {
     return "Options for -o, several with commas:\n"
            "  ro                  nothing can be changed\n"
            "  snapshot=PATH       mounts only this directory of a snapshot, as /lab/.snapshots/monday; it implies ro\n"
-           "  noatime             reading does not change access times (see docs/consistency.md)\n"
+           "  noatime             reading does not change access times (see docs/internals/consistency.md)\n"
            "  remount,ro          makes an existing mount read-only; remount,rw makes it writable again\n"
            "  allow_other         other users may use the mount (they always may if root mounts; otherwise /etc/fuse.conf must "
            "allow it)\n"
@@ -172,7 +172,7 @@ std::string optionHelp() {
            "  direct_read_mib=N   files of at least N MiB are read without the page cache, which is faster for reading\n"
            "                      them once in large pieces, and slower for small or repeated reads (default: off)\n"
            "  io_uring, dev_fuse  how the kernel passes requests (default: io_uring, if it is available)\n"
-           "  zero_copy=no        a mount with one loop copies reads twice, as before Linux 7.3\n"
+           "  zero_copy           accepted, but without effect\n"
            "  depth=N             requests at the same time per queue, 1 to 1024 (default: 32)\n"
            "  loops=N             event loops that move data, 1 to 64 (default: one for every two processors, at most 8)\n"
            "  pin                 keeps the driver's main thread on one processor\n"
@@ -195,9 +195,9 @@ Result<MountOptions> parseOptions(const std::vector<std::string>& words) {
     return options;
 }
 
-std::string libfuseOptions(const MountOptions& options) {
-    std::string text = "default_permissions,fsname=skua,subtype=skua";
-    if (options.allow_other && !options.owner_only) text += ",allow_other";
+std::string libfuseOptions(const MountOptions& options, const std::string& source) {
+    std::string text = "default_permissions,subtype=skua";
+    if (options.allow_other.value_or(::geteuid() == 0)) text += ",allow_other";
     if (options.read_only) text += ",ro";
     if (!(options.flags & MS_NOSUID)) text += ",suid";
     if (!(options.flags & MS_NODEV)) text += ",dev";
@@ -210,7 +210,7 @@ std::string libfuseOptions(const MountOptions& options) {
     // A kernel without SELinux refuses labels. mount(8) leaves them out there, too.
     if (::access("/sys/fs/selinux/enforce", F_OK) == 0)
         for (const std::string& label : options.labels) text += "," + forLibfuse(label);
-    return text;
+    return text + "," + forLibfuse("fsname=" + source);
 }
 
 } // namespace skua::fuse

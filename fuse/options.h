@@ -14,19 +14,18 @@ struct MountOptions : vfs::Options {
     unsigned depth = 32; // requests in flight per queue
     unsigned loops = 0;  // as in ProcessOptions
     u64 names_mib = 256; // node_limit.h
-    bool zero_copy = true;
-    bool pin = false; // the main loop, to one CPU
+    bool pin = false;    // the main loop, to one CPU
     double entry_timeout = 1, negative_timeout = 0;
-    bool remount = false; // a mount that is there gets other flags of the kernel's (remount.h)
-    bool allow_other = false;
-    bool owner_only = false; // allow_other=no, which also holds if root mounts
-    bool cached = false;     // also new files go through the kernel's pages
+    bool remount = false;            // a mount that is there gets other flags of the kernel's (remount.h)
+    std::optional<bool> allow_other; // none: only if root mounts
+    bool cached = false;             // also new files go through the kernel's pages
     bool soft = false;
-    bool local_locks = false;        // between programs of this mount only, as the kernel does it
-    double timeout_s = 30;           // soft: how long a server may be away
+    bool local_locks = false; // between programs of this mount only, as the kernel does it
+    double timeout_s = 30;    // soft: how long a server may be away
+    // This is not the default: the mount must choose at open, and direct reads of 4 KiB reach only 50 to 140 MB/s.
     std::optional<u64> direct_read;  // readers of files with at least so many bytes bypass the page cache
     std::string snapshot;            // the path of a directory in one, if only that is mounted
-    std::string monitor;             // address for metrics (core/net/monitor.h)
+    std::string monitor;             // address for metrics (core/net/monitoring/monitor.h)
     std::vector<std::string> others; // for libfuse
     std::vector<std::string> labels; // context= and the like, for SELinux
     unsigned long flags = 0;         // MS_NOEXEC, MS_NOATIME, ... of mount(2)
@@ -39,7 +38,7 @@ struct MountOptions : vfs::Options {
 Result<MountOptions> parseOptions(const std::vector<std::string>& words);
 // What each of ours means, for --help.
 std::string optionHelp();
-// What to tell libfuse: "default_permissions,fsname=skua,...".
-std::string libfuseOptions(const MountOptions& options);
+// What to tell libfuse: "default_permissions,subtype=skua,...". `source` is what the table of mounts shows.
+std::string libfuseOptions(const MountOptions& options, const std::string& source);
 
 } // namespace skua::fuse

@@ -20,7 +20,7 @@
 #include "core/base/result.h"
 #include "core/base/version.h"
 #include "core/net/group.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "core/store/kv.h"
 #include "core/wire/codec.h"
 
@@ -28,7 +28,7 @@ namespace skua::raft {
 
 struct GroupSummary; // messages.h
 
-// The two times of a log entry (docs/consistency.md, "Time"); for queries: as an entry made now would have.
+// The two times of a log entry (docs/internals/consistency.md, "Time"); for queries: as an entry made now would have.
 struct Time {
     Wall wall;
     Age age;
@@ -85,7 +85,7 @@ public:
     virtual ~Leader() = default;
     // An entry of our own (Command::own). Not remembered; may be lost with the leadership.
     virtual void propose(std::string body) = 0;
-    // With Feature::kEarlierWall: the entry has this wall time, which may be before that of earlier entries.
+    // With Feature::kEarlierWall: the entry has this wall time, which may be before that of earlier entries. 0: as propose().
     virtual void proposeAt(Wall, std::string body) { propose(std::move(body)); }
     // Asks another group's leader and repeats until it answers (not Busy, NotLeader, Unavailable); the
     // answer comes to StateMachine::heard with this token, on the same leadership, or never.
@@ -106,7 +106,8 @@ public:
     virtual Class classify(std::string_view body) const = 0;
     // Of a client's command: is it taken when the disks have little room? What deletes is, and what must not stop.
     virtual bool frees(std::string_view) const { return true; }
-    // Is a client's key enough for it (core/net/rights.h)? Else only proven servers, and who has the cluster's key, may ask.
+    // Is a client's key enough for it (core/net/security/rights.h)? Else only proven servers, and who has the cluster's key, may
+    // ask.
     virtual bool clientsMayAsk(std::string_view) const { return false; }
     // Is it of those that nobody waits for (garbage, sweeps, checks)? Such requests come last.
     virtual bool background(std::string_view) const { return false; }

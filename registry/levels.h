@@ -1,11 +1,11 @@
-// Levels: which releases the cluster's servers run, and when its level rises (core/base/version.h; docs/upgrades.md,
+// Levels: which releases the cluster's servers run, and when its level rises (core/base/version.h; docs/operating/upgrades.md,
 // "Levels"). The memory of the registry's leader; without leadership it is empty. Pure.
 //
 //   level 2, ready 2 ── every server knows level 4, for ten minutes or until an administrator says so ──► level 4, ready 2
 //   level 4, ready 2 ── the folders of every server have format 4, so that no earlier release opens them ──► level 4, ready 4
 //
-// Then the leader of each group lets it rise (raft/replica/replica.cc). A server that is away, or runs an earlier release, stops
-// both steps; one that is gone for good stops them until it is replaced, or its disks are confirmed dead.
+// Then the leader of each group lets it rise (raft/replica/leadership.cc). A server that is away, or runs an earlier release,
+// stops both steps; one that is gone for good stops them until it is replaced, or its disks are confirmed dead.
 #pragma once
 
 #include <map>
@@ -23,8 +23,7 @@ inline constexpr u64 kSilentNs = 15 * kSecond; // servers announce themselves ev
 
 class Levels {
 public:
-    void begin(Age now); // leading begins
-    void end() { *this = Levels(); }
+    explicit Levels(Age leads_since = {}) : begunAt_(leads_since) {}
     // A heartbeat: it is there, whatever its release.
     void beat(ServerId server, Age now) { servers_[server].beat_at = now; }
     // Every mount asks the registry for its map all the time.

@@ -1,8 +1,9 @@
 #include "registry/state.h"
 
 #include <algorithm>
+#include <set>
 #include "core/base/sim_check.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "registry/ops/apply.h"
 
 namespace skua::registry {
@@ -16,13 +17,15 @@ constexpr u32 firstLevelOf() {
     if constexpr (requires { Op::kSince; }) return Op::kSince;
     else return kOldestLevel;
 }
-bool leadersOwn(const Request& r) {
-    return std::holds_alternative<Decide>(r) || std::holds_alternative<DropServer>(r) || std::holds_alternative<SetLevel>(r) ||
-           std::holds_alternative<OpenShards>(r) || std::holds_alternative<ExpireKeys>(r);
-}
+bool leadersOwn(std::string_view body) { return net::isOneOf<Decide, DropServer, SetLevel, OpenShards, ExpireKeys>(body); }
 } // namespace
 
 Meta metaOf(const store::Reader& r) { return Metas::get(r, {}).value_or(Meta{}); }
+
+void putOwnGroup(store::Transaction& rows, std::vector<raft::Member> members) {
+    Groups::put(rows, {kRegistryGroup},
+                {.id = kRegistryGroup, .members = std::move(members), .learners = {}, .formatted = true, .made = {}});
+}
 
 Incarnation nextIncarnation(const store::Reader& rows, Incarnation last) {
     return std::max(Incarnation{last.value + 1}, Raised::get(rows, {}).value_or(RaisedRow{}).least);
@@ -38,11 +41,9 @@ u32 deadDomainsPerHour(const store::Reader& rows, const Meta& meta) {
         const auto& scheme = meta.config.policy.scheme;
         return scheme.empty() ? 1 : std::max<u32>(1, scheme.back().parity);
     }
-    std::vector<std::string> domains;
-    Servers::scan(rows, Servers::All{}, [&](const ServerKey&, const ServerRow& row) {
-        if (row.role == ServerRole::kBlocks && std::find(domains.begin(), domains.end(), row.domain) == domains.end())
-            domains.push_back(row.domain);
-        return true;
+    std::set<std::string> domains;
+    forEach<Servers>(rows, [&](const ServerRow& row) {
+        if (row.role == ServerRole::kBlocks) domains.insert(row.domain);
     });
     return std::max<u32>(1, static_cast<u32>(domains.size() / 8));
 }
@@ -55,36 +56,19 @@ ClusterMap mapOf(const store::Reader& rows, const Meta& meta) {
     map.local = meta.config.local;
     map.policy = meta.config.policy;
     map.replicas = meta.config.replicas;
-    Servers::scan(rows, Servers::All{}, [&](const ServerKey&, const ServerRow& row) {
-        map.servers.push_back(row);
-        return true;
-    });
-    Disks::scan(rows, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
+    forEach<Servers>(rows, [&](const ServerRow& row) { map.servers.push_back(row); });
+    forEach<Disks>(rows, [&](const StoredDisk& row) {
         if (row.disk.state != DiskState::kRemoved) map.disks.push_back(row.disk);
-        return true;
     });
-    Groups::scan(rows, Groups::All{}, [&](const GroupKey&, const GroupRow& row) {
+    forEach<Groups>(rows, [&](const GroupRow& row) {
         if (kindOf(row.id) != GroupKind::kShard || numberOf(row.id) < map.shards) map.groups.push_back(row);
-        return true;
     });
     return map;
 }
 
 raft::StateMachine::Class Registry::classify(std::string_view body) const {
-    if (body.empty()) return Class::kQuery;
-    switch (static_cast<u8>(body[0])) {
-        case GetMap::kTag:
-        case GetChanges::kTag:
-        case GetShards::kTag:
-        case GetKeys::kTag:
-        case GetOwnKey::kTag:
-        case Check::kTag:
-        case GetLevels::kTag: return Class::kQuery;
-        case Heartbeat::kTag:
-        case Announce::kTag:
-        case Upgrade::kTag: return Class::kVolatile;
-        default: break;
-    }
+    if (net::isOneOf<GetMap, GetChanges, GetShards, GetKeys, GetOwnKey, Check, GetLevels>(body)) return Class::kQuery;
+    if (net::isOneOf<Heartbeat, Announce, Upgrade>(body)) return Class::kVolatile;
     Request request;
     return wire::decode(body, request) ? Class::kCommand : Class::kQuery;
 }
@@ -104,11 +88,11 @@ bool Registry::anyMemberAnswers(std::string_view body) const {
 Result<> Registry::admit(const store::Reader& r, raft::Time now, const raft::Command& c) {
     Request request;
     if (!wire::decode(c.body, request)) return Error(Code::Invalid, "the request does not decode");
-    if (leadersOwn(request) && !c.own) return Error(Code::NotPermitted, "only a registry's leader decides");
+    if (leadersOwn(c.body) && !c.own) return Error(Code::NotPermitted, "only a registry's leader decides");
     if (!c.server && !clientsMayAsk(c.body)) return net::needsClusterKey();
     TRY_OK(raft::levelAllows(now, std::visit([]<class Op>(const Op&) { return firstLevelOf<Op>(); }, request)));
     if (std::holds_alternative<AddShards>(request)) return admitShards(r, now.age);
-    if (const auto* server = std::get_if<Register>(&request)) registered_[server->name] = now.age;
+    if (const auto* server = std::get_if<Register>(&request)) memory_.registered[server->name] = now.age;
     if (const auto* replace = std::get_if<ReplaceServer>(&request)) return admitReplacement(r, now.age, *replace);
     return Ok{};
 }
@@ -119,7 +103,7 @@ void Registry::apply(store::Transaction& t, raft::Time now, const raft::Command&
         out.answer = raft::Answer{Code::Invalid, {}};
         return;
     }
-    if (leadersOwn(request) && !c.own) {
+    if (leadersOwn(c.body) && !c.own) {
         out.answer = raft::Answer{Code::NotPermitted, {}};
         return;
     }
@@ -127,7 +111,7 @@ void Registry::apply(store::Transaction& t, raft::Time now, const raft::Command&
     const MapVersion version = context.meta.version;
     const ServerId last_server = context.meta.last_server;
     const BlockServiceId last_disk = context.meta.last_disk;
-    if (const auto* disk = std::get_if<RegisterDisk>(&request)) unknownDisk_ = std::max(unknownDisk_, disk->id);
+    if (const auto* disk = std::get_if<RegisterDisk>(&request)) memory_.unknown_disk = std::max(memory_.unknown_disk, disk->id);
     out.answer = std::visit(
         [&](const auto& op) -> raft::Answer {
             using Op = std::remove_cvref_t<decltype(op)>;
@@ -160,7 +144,7 @@ std::optional<raft::Answer> Registry::query(const store::Reader& r, raft::Time n
     if (std::holds_alternative<GetOwnKey>(request))
         return raft::Answer{
             {}, wire::encode(GetOwnKey::Reply{c.limits ? std::optional(*c.limits) : std::nullopt, keys::settingsOf(r)})};
-    if (std::holds_alternative<GetLevels>(request)) return raft::Answer{{}, wire::encode(levels_.report(r, now.age))};
+    if (std::holds_alternative<GetLevels>(request)) return raft::Answer{{}, wire::encode(memory_.levels.report(r, now.age))};
     if (std::holds_alternative<GetShards>(request)) return raft::answerOf(shards(r, now));
     if (const auto* get = std::get_if<GetChanges>(&request)) return changes(r, now.age, *get, last);
     auto* get = std::get_if<GetMap>(&request);
@@ -182,22 +166,22 @@ std::optional<raft::Answer> Registry::changes(const store::Reader& r, Age now, c
     if (maps_.map().version != meta.version)
         if (ClusterMap map = mapOf(r, meta); !r.failed()) maps_.update(std::move(map));
     if (!newer && get.wait && !last) return std::nullopt;
-    if (get.hints && hints_.due(meta.version, now)) {
+    if (get.hints && memory_.hints.due(meta.version, now)) {
         std::vector<DiskHint> disks = diskHints(r, now);
         std::vector<ServerHint> servers = serverHints(r, now);
-        if (!r.failed()) hints_.update(meta.version, now, std::move(disks), std::move(servers));
+        if (!r.failed()) memory_.hints.update(meta.version, now, std::move(disks), std::move(servers));
     }
     GetChanges::Reply reply;
     if (newer) maps_.answer(get.since, reply);
-    if (get.hints) hints_.answer(*get.hints, get.servers, reply);
+    if (get.hints) memory_.hints.answer(*get.hints, get.servers, reply);
     return raft::Answer{{}, wire::encode(reply)};
 }
 
 Result<GetShards::Reply> Registry::shards(const store::Reader& r, raft::Time now) const {
     TRY_OK(raft::levelAllows(now, levelFor(Feature::kSummaries)));
     const Meta meta = metaOf(r);
-    const raft::GroupSummary* coordinator = summaries_.of(kCoordinatorGroup, now.age);
-    return GetShards::Reply{summaries_.inodes(meta.config.shards), wantedShards(r, meta),
+    const raft::GroupSummary* coordinator = memory_.summaries.of(kCoordinatorGroup, now.age);
+    return GetShards::Reply{memory_.summaries.inodes(meta.config.shards), wantedShards(r, meta),
                             coordinator ? coordinator->shards : u16{0}};
 }
 
@@ -206,10 +190,11 @@ raft::Answer Registry::tell(const store::Reader& r, raft::Time now, const raft::
     if (!wire::decode(c.body, request)) return {Code::Invalid, {}};
     if (!c.server) return {net::needsClusterKey(), {}};
     if (const auto* beat = std::get_if<Heartbeat>(&request)) return heartbeat(r, now, *beat, leader);
-    if (const auto* announce = std::get_if<Announce>(&request)) return raft::answerOf(levels_.announced(r, *announce, now.age));
+    if (const auto* announce = std::get_if<Announce>(&request))
+        return raft::answerOf(memory_.levels.announced(r, *announce, now.age));
     const auto* word = std::get_if<Upgrade>(&request);
     if (!word) return {Code::Invalid, {}};
-    const auto due = levels_.told(r, *word, now);
+    const auto due = memory_.levels.told(r, *word, now);
     if (!due) return {due.error(), {}};
     if (*due) leader.propose(net::encodeRequest(**due));
     return {{}, wire::encode(Done{})};
@@ -227,8 +212,8 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
     if (beat.incarnation != server->incarnation) return {Error(Code::Stale, "a newer process of this name has registered"), {}};
     if (beat.disks.size() > 4096 || beat.leads.size() > 8192 || beat.summaries.size() > 8192 || beat.groups.size() > 64)
         return {Error(Code::TooLarge, "a heartbeat is too large"), {}};
-    levels_.beat(beat.server, now.age);
-    Heard& heard = heard_[beat.server];
+    memory_.levels.beat(beat.server, now.age);
+    Heard& heard = memory_.heard[beat.server];
     if (heard.incarnation != beat.incarnation || now.age.value > heard.at.value + kUpWithin) heard.since = now.age;
     heard.at = now.age;
     heard.incarnation = beat.incarnation;
@@ -245,13 +230,11 @@ raft::Answer Registry::heartbeat(const store::Reader& r, raft::Time now, const H
         if (told.up) d.up_at = now.age;
     }
     for (const GroupRow& told : beat.groups) noteMembers(r, told, leader);
-    for (const raft::GroupSummary& summary : beat.summaries) summaries_.hear(summary, now.age);
+    for (const raft::GroupSummary& summary : beat.summaries) memory_.summaries.hear(summary, now.age);
     const Meta meta = metaOf(r);
-    Heartbeat::Reply reply;
-    reply.version = meta.version;
-    reply.keys = keys::versionOf(r, meta.version.epoch);
+    Heartbeat::Reply reply{.version = meta.version, .keys = keys::versionOf(r, meta.version.epoch)};
     if (server->role == ServerRole::kBlocks && now.has(Feature::kSummaries))
-        reply.work = summaries_.work(meta.config.shards, now.age);
+        reply.work = memory_.summaries.work(meta.config.shards, now.age);
     return {{}, wire::encode(reply)};
 }
 
@@ -260,70 +243,44 @@ bool Registry::fits(const store::Reader&, Wall, std::string_view) { return true;
 
 std::vector<DiskHint> Registry::diskHints(const store::Reader& r, Age now) const {
     std::vector<DiskHint> hints;
-    Disks::scan(r, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
+    forEach<Disks>(r, [&](const StoredDisk& row) {
         DiskHint hint;
-        if (auto h = heard_.find(row.disk.server); h != heard_.end())
+        if (auto h = memory_.heard.find(row.disk.server); h != memory_.heard.end())
             if (auto d = h->second.disks.find(row.disk.id); d != h->second.disks.end()) {
                 hint = d->second.told;
                 hint.up = hint.up && now.value - h->second.at.value <= kUpWithin;
             }
         // A new leader has not heard of everybody yet: who was up is taken to be.
-        if (!heard_.contains(row.disk.server) && now.value - startedAt_.value <= kUpWithin)
+        if (!memory_.heard.contains(row.disk.server) && now.value - startedAt_.value <= kUpWithin)
             hint.up = row.disk.state != DiskState::kDead;
         hint.id = row.disk.id;
         hints.push_back(hint);
-        return true;
     });
     return hints;
 }
 
 std::vector<ServerHint> Registry::serverHints(const store::Reader& r, Age now) const {
     std::vector<ServerHint> hints;
-    Servers::scan(r, Servers::All{}, [&](const ServerKey& key, const ServerRow&) {
+    forEach<Servers>(r, [&](const ServerRow& row) {
         ServerHint hint;
-        hint.id = key.id;
+        hint.id = row.id;
         hint.silent_ms = ~0ull;
-        if (auto h = heard_.find(key.id); h != heard_.end()) {
+        if (auto h = memory_.heard.find(row.id); h != memory_.heard.end()) {
             hint.silent_ms = (now.value - h->second.at.value) / kMillisecond;
             hint.up = now.value - h->second.at.value <= kUpWithin;
             hint.leads = h->second.leads;
             hint.low = h->second.low;
         }
         hints.push_back(hint);
-        return true;
     });
     return hints;
 }
 
 void Registry::started(const store::Reader&, raft::Time now, raft::Leader& leader) {
     stopped();
-    hints_ = HintFeed(leader.random().next());
+    memory_.hints = HintFeed(leader.random().next());
     startedAt_ = now.age;
-    levels_.begin(now.age);
-}
-
-void Registry::stopped() {
-    heard_.clear();
-    telling_.clear();
-    assigned_.clear();
-    mending_.clear();
-    move_.reset();
-    leaving_.clear();
-    registered_.clear();
-    leadsAt_ = mendedAt_ = plannedAt_ = movedAt_ = {};
-    mendedFor_ = {};
-    decidedAt_ = {};
-    waiting_.clear();
-    unknownGroups_ = false;
-    unknownDisk_ = {};
-    clocksOff_.clear();
-    settled_ = {};
-    levelsAt_ = {};
-    levels_.end();
-    hints_ = HintFeed();
-    summaries_ = {};
-    growth_ = {};
-    keys_ = {};
+    memory_.levels = Levels(now.age);
 }
 
 void Registry::format(store::Transaction& t, raft::Time, std::string_view config) {
@@ -331,15 +288,13 @@ void Registry::format(store::Transaction& t, raft::Time, std::string_view config
     Meta meta;
     if (!wire::decode(config, meta.config)) return;
     meta.version = {1, 1};
-    GroupRow own;
-    own.id = kRegistryGroup;
-    own.formatted = true;
+    std::vector<raft::Member> members;
     for (const ServerRow& server : meta.config.registries) {
         Servers::put(t, {server.id}, server);
-        own.members.push_back({server.id, server.store});
+        members.push_back({server.id, server.store});
         meta.last_server = std::max(meta.last_server, server.id);
     }
-    if (!own.members.empty()) Groups::put(t, {kRegistryGroup}, own);
+    if (!members.empty()) putOwnGroup(t, std::move(members));
     meta.config.registries.clear(); // they are rows now
     keys::adopt(t, std::exchange(meta.config.keys, {}));
     Metas::put(t, {}, meta);
@@ -357,14 +312,8 @@ void Registry::recovered(store::Transaction& t) {
 // Lost registrations had incarnations that older processes and receipts still name.
 void Registry::raiseNumbers(store::Transaction& t) {
     Incarnation highest = Raised::get(t, {}).value_or(RaisedRow{}).least;
-    Servers::scan(t, Servers::All{}, [&](const ServerKey&, const ServerRow& row) {
-        highest = std::max(highest, row.incarnation);
-        return true;
-    });
-    Disks::scan(t, Disks::All{}, [&](const DiskKey&, const StoredDisk& row) {
-        highest = std::max(highest, row.disk.incarnation);
-        return true;
-    });
+    forEach<Servers>(t, [&](const ServerRow& row) { highest = std::max(highest, row.incarnation); });
+    forEach<Disks>(t, [&](const StoredDisk& row) { highest = std::max(highest, row.disk.incarnation); });
     Raised::put(t, {}, {Incarnation{highest.value + kMostLost}});
 }
 

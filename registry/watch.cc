@@ -3,8 +3,8 @@
 #include <algorithm>
 #include "core/async/ring.h"
 #include "core/base/config.h"
-#include "core/net/keys.h"
 #include "core/net/pool.h"
+#include "core/net/security/keys.h"
 #include "raft/process/directory.h"
 #include "shard/messages.h"
 
@@ -23,42 +23,34 @@ struct Asked {
     Seen seen;
 };
 
+// Sends a request that has no arguments.
 template <class R>
-Task<Result<typename R::Reply>> askOne(net::Pool& pool, net::Address to, net::Kind kind, R request) {
-    net::Message message;
-    message.kind = kind;
-    message.body = net::encodeRequest(request);
-    CO_TRY(const net::Message answer, co_await pool.call(to, std::move(message), kServerLimit));
+Task<Result<typename R::Reply>> askOne(net::Pool& pool, const ServerRow& server) {
+    net::Message message{server.role == ServerRole::kBlocks ? net::Kind::kBlocks : net::Kind::kHost, net::encodeRequest(R{}), {}};
+    CO_TRY(const net::Message answer, co_await pool.call(server.address, std::move(message), kServerLimit));
     typename R::Reply reply{};
     if (!wire::decode(answer.body, reply)) co_return Error(Code::Corrupt, "a reply that does not decode");
     co_return reply;
 }
 
 Task<> askBlocks(Asked& all, ServerRow server) {
-    const blocks::Info request;
-    const auto info = co_await askOne(all.pool, server.address, net::Kind::kBlocks, request);
-    if (!info) co_return Ok{};
+    const auto info = co_await askOne<blocks::Info>(all.pool, server);
+    if (!info) co_return;
     for (const blocks::DiskInfo& disk : info->disks) all.seen.infos[disk.service.value] = disk;
-    const blocks::Troubles troubles;
-    const auto told = co_await askOne(all.pool, server.address, net::Kind::kBlocks, troubles);
+    const auto told = co_await askOne<blocks::Troubles>(all.pool, server);
     if (told)
         for (const std::string& text : told->troubles) all.seen.troubles.emplace_back(server.name, text);
-    const blocks::GetPaces measured;
-    const auto paces = co_await askOne(all.pool, server.address, net::Kind::kBlocks, measured);
+    const auto paces = co_await askOne<blocks::GetPaces>(all.pool, server);
     if (paces) all.seen.paces[server.name] = *paces;
-    co_return Ok{};
 }
 
 Task<> askHost(Asked& all, ServerRow server) {
-    const raft::HostStatus request;
-    const auto status = co_await askOne(all.pool, server.address, net::Kind::kHost, request);
-    if (!status) co_return Ok{};
+    const auto status = co_await askOne<raft::HostStatus>(all.pool, server);
+    if (!status) co_return;
     if (server.role == ServerRole::kShard) all.seen.operations[server.id.value] = status->requests.admitted;
-    const raft::HostTroubles troubles;
-    const auto told = co_await askOne(all.pool, server.address, net::Kind::kHost, troubles);
+    const auto told = co_await askOne<raft::HostTroubles>(all.pool, server);
     if (told)
         for (const std::string& text : told->troubles) all.seen.troubles.emplace_back(server.name, text);
-    co_return Ok{};
 }
 
 Task<> askShard(Asked& all, ShardId shard) {
@@ -68,7 +60,7 @@ Task<> askShard(Asked& all, ShardId shard) {
     RepairWork& sum = all.seen.repair;
     if (!reply || reply->referred.size() != sum.referred.size()) {
         sum.known = sum.complete = false;
-        co_return Ok{};
+        co_return;
     }
     sum.spans += reply->spans;
     sum.blocked += reply->blocked;
@@ -77,7 +69,6 @@ Task<> askShard(Asked& all, ShardId shard) {
     sum.bytes_per_s += reply->bytes_per_s;
     sum.complete = sum.complete && reply->complete;
     for (std::size_t i = 0; i < sum.referred.size(); i++) sum.referred[i] |= reply->referred[i];
-    co_return Ok{};
 }
 
 std::map<std::string, u64> secondsLeft(const net::KeyList& list, Wall now) {
@@ -145,10 +136,7 @@ std::string Watch::json() {
         const std::lock_guard lock(mutex_);
         return last_.empty() ? overviewWithoutLeader({}, 0) : last_;
     }
-    {
-        const std::lock_guard lock(mutex_);
-        if (!last_.empty() && std::chrono::steady_clock::now() - lastAt_ < kFresh) return last_;
-    }
+    if (!last_.empty() && std::chrono::steady_clock::now() - lastAt_ < kFresh) return last_; // No other thread changes these.
     const Result<Seen> seen = ask();
     const std::lock_guard lock(mutex_);
     lastAt_ = std::chrono::steady_clock::now();

@@ -8,8 +8,8 @@
 #include "core/base/flags.h"
 #include "core/base/log.h"
 #include "core/base/machine.h"
-#include "core/net/listen.h"
-#include "s3/protocol/text.h"
+#include "core/base/text.h"
+#include "core/net/sockets/socket.h"
 #include "s3/server/worker.h"
 
 using namespace skua;
@@ -66,7 +66,7 @@ public:
             TRY(gateway_.certificate,
                 s3::loadCertificate(options_.certificate, options_.key.empty() ? options_.certificate : options_.key));
         }
-        gateway_.domain = s3::lowered(options_.domain);
+        gateway_.domain = lowered(options_.domain);
         gateway_.spool_folder = options_.spool;
         if (::access(options_.spool.c_str(), W_OK | X_OK) != 0)
             log::warn("cannot write to --spool, so uploads that do not fit into memory get SlowDown folder={}", options_.spool);
@@ -103,7 +103,6 @@ public:
         process_.client().stop();
         co_await tasks.all();
         log::info("stopped signal={}", signal);
-        co_return Ok{};
     }
 
 private:
@@ -111,14 +110,12 @@ private:
         co_await workers_[n]->stop();
         workers_[n].reset();
         ended_++;
-        co_return Ok{};
     }
 
     Task<> accept() {
         log::OncePerSecond often;
         for (u64 turn = 0; !stopping_.isSet(); turn++) {
             net::SocketAddress from;
-            from.size = sizeof from.storage;
             Operation accepting = ring_.accept(listening_, from.get(), &from.size);
             (void)co_await accepting;
             const int fd = accepting.result(), on = 1;
@@ -137,7 +134,6 @@ private:
                 loops_.post([this, n, fd, address = from.text().text](Ring&) { workers_[n]->adopt(fd, address); }, n);
             }
         }
-        co_return Ok{};
     }
 
     Task<> observe() {
@@ -150,7 +146,6 @@ private:
             auto due = stopping_.wait(ring_, kSecond);
             (void)co_await due;
         }
-        co_return Ok{};
     }
 
     Ring& ring_;

@@ -1,4 +1,4 @@
-// What a shard is asked (docs/protocol.md). Reads, the clients' writes, the
+// What a shard is asked (docs/reference/protocol.md). Reads, the clients' writes, the
 // steps of the coordinator (what they are: steps.h), and messages between shards. Tags below 64 are reads, from 64 on logged.
 //
 // Names are 1..255 bytes without '/' and NUL, not "." or "..". Whoever makes an inode or writes blocks
@@ -565,8 +565,8 @@ struct CountLinks {
     MESSAGE(1, CountLinks)
     InodeId inode;           // lives at the receiver
     i32 nlink = 0, pins = 0; // to add
-    Wall ctime;              // 0: unchanged
-    ClientId hold;           // this client has it open; 0: nobody
+    Wall ctime{};            // 0: unchanged
+    ClientId hold{};         // this client has it open; 0: nobody
     FIELDS(inode, nlink, pins, ctime, hold)
 };
 using OutboxMessage = std::variant<CountLinks>;

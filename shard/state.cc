@@ -5,7 +5,7 @@
 #include "core/base/probe.h"
 #include "core/base/sim_check.h"
 #include "core/data/generation.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "core/wire/level.h"
 #include "raft/replica/backup.h"
 #include "shard/access/guard.h"
@@ -37,9 +37,8 @@ constexpr bool kServersOnly = Among<Op, Deliver, Step, ReportQuota, SetShardCoun
 template <class Op>
 constexpr bool kOwn = Among<Op, Purge, Delivered, FreeSooner, OrderDirectory>;
 template <class Op>
-constexpr bool kUsesQuota = std::is_constructible_v<std::variant<CommitFile, SetContent, EditContent, Symlink, MakeNode,
-                                                                 MakeDirHere, Undelete, RestoreContent, BeginUpload, AddPart>,
-                                                    Op>;
+constexpr bool kUsesQuota = Among<Op, CommitFile, SetContent, EditContent, Symlink, MakeNode, MakeDirHere, Undelete,
+                                  RestoreContent, BeginUpload, AddPart>;
 
 template <class Op>
 Result<> checkSender(bool server, bool own) {
@@ -63,8 +62,8 @@ raft::Answer run(Context& ctx, const Op& op) {
 
 // The leader answers these from its memory, which they change.
 template <class Op>
-constexpr bool kFromMemory = std::is_constructible_v<
-    std::variant<Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves, RankVolumes>, Op>;
+constexpr bool kFromMemory =
+    Among<Op, Watch, PeekNotices, AskHolders, HolderAnswers, TakeRepairs, TakeMoves, GetMoves, RankVolumes>;
 
 // Only for the rows that it reads.
 void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& command, const net::Keys& keys) {
@@ -72,7 +71,7 @@ void rehearse(store::Transaction& rows, raft::Time now, const raft::Command& com
     const std::optional<ShardConfig> config = Config::get(rows, {});
     if (!config || !decodeRequest(command.body, request)) return;
     std::vector<raft::LateAnswer> late;
-    Context ctx{rows, now, command.client, command.request, command.server, command.own, *config, keys, late, {}, {}};
+    Context ctx{rows, now, command.client, command.request, command.server, command.own, *config, keys, late};
     ctx.limits = command.limits.get();
     if (!guard(ctx.reading(), request)) return;
     (void)leases::inTheWay(ctx.reading(), request);
@@ -106,7 +105,8 @@ Result<> admitWithinQuota(QuotaReports& reports, const Reading& r, const Op& op)
     if (root.none()) return Ok{};
     store::Transaction scratch(r.rows);
     std::vector<raft::LateAnswer> late;
-    Context ctx{scratch, r.now, r.client, {}, r.server, false, r.config, r.keys, late, {}, {}};
+    Context ctx{
+        .rows = scratch, .now = r.now, .client = r.client, .server = r.server, .config = r.config, .keys = r.keys, .late = late};
     ctx.limits = r.limits;
     if (!shard::apply<Op>(ctx, op) || scratch.failed()) return Ok{};
     auto fits = reports.admit(r, scratch, root);
@@ -136,6 +136,25 @@ void noteVisit(Visitors& visitors, const Reading& r, const Op& op) {
         });
 }
 
+// All of kFromMemory but Watch, which may wait.
+template <class Op>
+typename Op::Reply readMemory(Leading& l, const Reading& r, [[maybe_unused]] const Op& op) {
+    typename Op::Reply reply;
+    if constexpr (std::is_same_v<Op, PeekNotices>) reply = l.watchers.peek(r.client);
+    if constexpr (std::is_same_v<Op, AskHolders>) {
+        l.recalled = true;
+        reply = l.questions.ask(op, locks::clientsToAsk(r, op), l.watchers, r.now.age);
+    }
+    if constexpr (std::is_same_v<Op, HolderAnswers>) l.questions.answered(r.client, op);
+    if constexpr (std::is_same_v<Op, TakeRepairs>)
+        if (r.disks) reply.repairs = l.repairs.take(r.rows, *r.disks, op, r.now.age);
+    if constexpr (std::is_same_v<Op, TakeMoves>)
+        if (r.disks) reply = l.repairs.takeMoves(r.rows, *r.disks, op, r.now.age);
+    if constexpr (std::is_same_v<Op, GetMoves>) l.repairs.fill(reply, r.now.age);
+    if constexpr (std::is_same_v<Op, RankVolumes>) reply = l.tally.take(op, shardCount(r.rows, r.config), r.now.age);
+    return reply;
+}
+
 // A full disk must not keep a holder from returning leases, or from removing files.
 bool onlyFrees(std::string_view batch) {
     Request request;
@@ -159,20 +178,17 @@ raft::StateMachine::Class Shard::classify(std::string_view body) const {
 }
 
 bool Shard::frees(std::string_view body) const {
-    const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
-    return is(Unlink::kTag, RemoveDirHere::kTag, PurgeNow::kTag, RemoveXattr::kTag, SetPolicy::kTag, KeepReservation::kTag,
-              Hold::kTag, SetLock::kTag, KeepLocks::kTag, EndLeases::kTag, SwapLocks::kTag, FoldContent::kTag, ClaimSpace::kTag,
-              AbortUpload::kTag) ||
-           (is(CommitBatch::kTag) && onlyFrees(body));
+    if (net::isOneOf<CommitBatch>(body)) return onlyFrees(body);
+    return net::isOneOf<Unlink, RemoveDirHere, PurgeNow, RemoveXattr, SetPolicy, KeepReservation, Hold, SetLock, KeepLocks,
+                        EndLeases, SwapLocks, FoldContent, ClaimSpace, AbortUpload>(body);
 }
 
 bool Shard::routine(std::string_view body) const { return net::isOneOf<Watch, Usage, GetClaims, GetWaiting, GetQuota>(body); }
 
 bool Shard::background(std::string_view body) const {
-    const auto is = [&](auto... tags) { return !body.empty() && ((static_cast<u8>(body[0]) == tags) || ...); };
-    return is(Fate::kTag, ServiceContents::kTag, FindGarbage::kTag, TakeGarbage::kTag, Check::kTag, CheckTotals::kTag,
-              Endangered::kTag, TakeRepairs::kTag, TakeMoves::kTag, OfferBlocks::kTag, AdoptBlocks::kTag, ReplaceBlock::kTag,
-              ReportBad::kTag, DoneGarbage::kTag, RetireService::kTag, DiffSnapshots::kTag, RecordParity::kTag);
+    return net::isOneOf<Fate, ServiceContents, FindGarbage, TakeGarbage, Check, CheckTotals, Endangered, TakeRepairs, TakeMoves,
+                        OfferBlocks, AdoptBlocks, ReplaceBlock, ReportBad, DoneGarbage, RetireService, DiffSnapshots,
+                        RecordParity>(body);
 }
 
 bool Shard::anyMemberAnswers(std::string_view body) const {
@@ -261,7 +277,7 @@ Result<> Shard::admit(const store::Reader& rows, raft::Time now, const raft::Com
             if constexpr (std::is_same_v<Op, TakeLease>)
                 if (leading_ && (leading_->visitors.shared(op.dir, now.age) || leading_->writers.several(now.age)))
                     return Error(Code::Conflict, "other clients use " + show(op.dir) + " or its shard, so it is not leased");
-            auto admitted = shard::admit<Op>(reading, op);
+            auto admitted = shard::admit(reading, op);
             if (!leading_ || rows.failed()) return admitted;
             if constexpr (std::is_same_v<Op, SetLock>)
                 if (admitted.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
@@ -290,45 +306,17 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
                 const auto reply = leading_->watchers.poll(command.client, op, now.age, last);
                 if (!reply) return std::nullopt;
                 return raft::answerOf(*reply);
-            } else if constexpr (std::is_same_v<Op, PeekNotices>) {
-                return raft::Answer{{}, wire::encode(leading_ ? leading_->watchers.peek(command.client) : Watch::Reply{})};
-            } else if constexpr (std::is_same_v<Op, AskHolders>) {
-                if (!leading_) return raft::Answer{{}, wire::encode(AskHolders::Reply{})};
-                leading_->recalled = true;
-                const auto holders = locks::clientsToAsk(reading, op);
-                return raft::Answer{{}, wire::encode(leading_->questions.ask(op, holders, leading_->watchers, now.age))};
-            } else if constexpr (std::is_same_v<Op, HolderAnswers>) {
-                if (leading_) leading_->questions.answered(command.client, op);
-                return raft::Answer{{}, wire::encode(Done{})};
+            } else if constexpr (kFromMemory<Op>) {
+                return raft::Answer{{}, wire::encode(leading_ ? readMemory(*leading_, reading, op) : typename Op::Reply{})};
             } else if constexpr (std::is_same_v<Op, ReadSnapshot>) {
                 return readSnapshot(reading, op);
-            } else if constexpr (std::is_same_v<Op, CheckTotals>) {
-                auto reply = read<Op>(reading, op);
-                if (reply && leading_) reply->changes = leading_->changes;
-                return raft::answerOf(reply);
-            } else if constexpr (std::is_same_v<Op, GetRepairs>) {
-                auto reply = read<Op>(reading, op);
-                if (reply && leading_) leading_->repairs.fill(*reply, now.age);
-                return raft::answerOf(reply);
-            } else if constexpr (std::is_same_v<Op, TakeRepairs>) {
-                TakeRepairs::Reply reply;
-                if (leading_ && disks_) reply.repairs = leading_->repairs.take(rows, *disks_, op, now.age);
-                return raft::Answer{{}, wire::encode(reply)};
-            } else if constexpr (std::is_same_v<Op, TakeMoves>) {
-                TakeMoves::Reply reply;
-                if (leading_ && disks_) reply = leading_->repairs.takeMoves(rows, *disks_, op, now.age);
-                return raft::Answer{{}, wire::encode(reply)};
-            } else if constexpr (std::is_same_v<Op, GetMoves>) {
-                GetMoves::Reply reply;
-                if (leading_) leading_->repairs.fill(reply, now.age);
-                return raft::Answer{{}, wire::encode(reply)};
-            } else if constexpr (std::is_same_v<Op, RankVolumes>) {
-                RankVolumes::Reply reply;
-                if (leading_) reply = leading_->tally.take(op, shardCount(rows, *c), now.age);
-                return raft::Answer{{}, wire::encode(reply)};
             } else if constexpr (Op::kTag < kFirstLogged) {
-                const auto reply = read<Op>(reading, op);
+                auto reply = read<Op>(reading, op);
                 if (leading_) noteLook(leading_->watchers, command.client, op, reply);
+                if constexpr (std::is_same_v<Op, CheckTotals>)
+                    if (leading_ && reply) reply->changes = leading_->changes;
+                if constexpr (std::is_same_v<Op, GetRepairs>)
+                    if (leading_ && reply) leading_->repairs.fill(*reply, now.age);
                 if constexpr (std::is_same_v<Op, GetLock>)
                     if (leading_ && reply.code() == Code::Busy) leading_->contention.note(op.inode, now.age);
                 if constexpr (std::is_same_v<Op, ListKeys>)
@@ -340,29 +328,20 @@ std::optional<raft::Answer> Shard::query(const store::Reader& rows, raft::Time n
 }
 
 void Shard::apply(store::Transaction& rows, raft::Time now, const raft::Command& command, raft::Outcome& outcome) {
+    const auto refuse = [&](const Error& why) { outcome.answer = raft::Answer{why, {}}; };
     Request request;
-    if (!decodeRequest(command.body, request)) {
-        outcome.answer = raft::Answer{kUndecodable, {}};
-        return;
-    }
+    if (!decodeRequest(command.body, request)) return refuse(kUndecodable);
     const ShardConfig* c = config(rows);
-    if (!c) {
-        outcome.answer = raft::Answer{kNotFormatted, {}};
-        return;
-    }
-    Context ctx{rows, now, command.client, command.request, command.server, command.own, *c, keys_, outcome.late, {}, {}};
+    if (!c) return refuse(kNotFormatted);
+    Context ctx{rows, now, command.client, command.request, command.server, command.own, *c, keys_, outcome.late};
     ctx.limits = command.limits.get();
     // A missing inode may have been made in another volume since the leader admitted the request.
-    if (auto allowed = guard(ctx.reading(), request); !allowed) {
-        outcome.answer = raft::Answer{allowed.error(), {}};
-        return;
-    }
+    if (auto allowed = guard(ctx.reading(), request); !allowed) return refuse(allowed.error());
     // The leader may have admitted it before the lease was granted. A client repeats its request after Locked, but the
     // coordinator would take that for the outcome of its step.
     if (leases::inTheWay(ctx.reading(), request)) {
         const Code again = std::holds_alternative<Step>(request) ? Code::Busy : Code::Locked;
-        outcome.answer = raft::Answer{Error(again, "another client has a lease on this directory"), {}};
-        return;
+        return refuse(Error(again, "another client has a lease on this directory"));
     }
     raft::Answer answer = std::visit([&](const auto& op) { return run(ctx, op); }, request);
     const bool done = answer.error.code == Code::Ok;
@@ -410,7 +389,7 @@ void Shard::format(store::Transaction& rows, raft::Time now, std::string_view by
     if (c.shard.value >= c.shards) Counters::put(rows, {}, countersOfAddedShard(now.wall));
     if (c.shard != kRoot.shard()) return;
     std::vector<raft::LateAnswer> late;
-    Context ctx{rows, now, {}, {}, true, true, c, keys_, late, {}, {}};
+    Context ctx{.rows = rows, .now = now, .server = true, .own = true, .config = c, .keys = keys_, .late = late};
     Inode root;
     root.mode = S_IFDIR | 0755;
     root.nlink = 2;
@@ -440,13 +419,8 @@ void Shard::recovered(store::Transaction& rows) {
 
 void Shard::raiseNumbers(store::Transaction& rows) {
     // Lost entries may have had locks of sessions that are there yet: those clients must ask again.
-    std::vector<LockSessionKey> sessions;
-    LockSessions::scan(rows, OnlyKey{}, [&](const LockSessionKey& key, const LockSessionRow&) {
-        sessions.push_back(key);
-        return true;
-    });
-    for (const LockSessionKey& key : sessions) LockSessions::erase(rows, key);
-    leases::endAll(rows);
+    eraseRows<LockSessions>(rows, OnlyKey{});
+    eraseRows<LeaseSessions>(rows, OnlyKey{}); // Batches may be lost, too.
     Raised::put(rows, {}, {Generation{Raised::get(rows, {}).value_or(RaisedRow{}).least.value + kRaisedGenerations}});
 }
 
@@ -460,19 +434,10 @@ void Shard::started(const store::Reader& rows, raft::Time now, raft::Leader& lea
     leading_->access_times = GivenAccessTimes(now.wall);
     leading_->changes = now.wall.value;
     if (config(rows)) leading_->quotas.started(rows, config_->shard);
-    std::vector<std::pair<ShardId, u64>> heads;
-    OutboxHeads::scan(rows, OnlyKey{}, [&](const ShardKey& key, const OutboxHead& head) {
-        heads.emplace_back(key.shard, head.last);
-        return true;
-    });
-    for (const auto& [to, last] : heads) {
+    for (const auto& [to, head] : collectRows<OutboxHeads>(rows, OnlyKey{})) {
         PROBE("a new leader looks at what it owes another shard");
-        Sending& s = leading_->sending[to];
-        s.sent = last;
-        Outbox::scan(rows, ShardKey{to}, [&](const OutboxKey& key, const OutboxRow&) {
-            s.sent = key.number - 1;
-            return false;
-        });
+        const auto first = firstKeyIn<Outbox>(rows, to);
+        leading_->sending[to.shard].sent = first ? first->number - 1 : head.last;
     }
 }
 

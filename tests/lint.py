@@ -9,13 +9,16 @@ import declarations, references
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 CORE = {"core/base": set(), "core/wire": {"core/base"}, "core/async": {"core/base"}, "core/net": {"core/base", "core/wire", "core/async"},
-        "core/store": {"core/base", "core/wire"}, "core/data": {"core/base", "core/wire"}}
+        "core/store": {"core/base", "core/wire"}, "core/data": {"core/base", "core/wire"},
+        "core/cluster": {"core/base", "core/wire", "core/async", "core/net", "core/data"}}
 ALL_CORE = set(CORE)
 ROLES = {"registry", "shard", "cdc", "blocks"}
 MAY = dict(CORE, raft=ALL_CORE, registry=ALL_CORE | {"raft"}, shard=ALL_CORE | {"raft"}, cdc=ALL_CORE | {"raft"}, blocks=set(ALL_CORE),
            client=set(ALL_CORE), **{"client/cli": ALL_CORE | {"client"}, "fuse": ALL_CORE | {"client"}, "s3": ALL_CORE | {"client"}})
 WITHOUT_DESTRUCTOR = {"InodeId", "Protocols", "RenameFlags"}
-CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "mounts", "admin", "api", "cli")      # each uses only those before it
+# Each uses only those before it. A subfolder follows its folder.
+CLIENT_LAYERS = ("map", "meta", "space", "data", "vfs", "tree", "host", "mounts", "admin", "admin/check", "admin/recovery", "admin/backup",
+                 "admin/status", "setup", "local", "api", "cli")
 MAX_LINES, MAX_MESSAGES = 700, 1000       # a messages.h is a list of declarations, read by looking up
 
 
@@ -40,14 +43,13 @@ def check_includes(path, text, complain):
         other = folder_of(target)
         if other is None or other == folder or other in MAY[folder]:
             continue
-        role = folder not in CORE
-        if role and target in {r + "/messages.h" for r in ROLES | {"raft"}} | {"registry/map_client.h", "registry/key_client.h"}:
+        if folder not in CORE and folder != "raft" and target in {r + "/messages.h" for r in ROLES}:
             continue
         complain(m.start(), f"{folder} may not include {target}")
 
 
 def check_client_layers(path, text, complain):
-    layer = lambda p: next((i for i, name in enumerate(CLIENT_LAYERS) if p.startswith(f"client/{name}/")), None)
+    layer = lambda p: max((i for i, name in enumerate(CLIENT_LAYERS) if p.startswith(f"client/{name}/")), default=None)
     for m in re.finditer(r'^#include "([^"]+)"', text, re.M):
         if layer(path) is not None and (layer(m[1]) or 0) > layer(path):
             complain(m.start(), f"{os.path.dirname(path)} may not include {m[1]}")

@@ -9,7 +9,7 @@
 UNIT_SOURCES := $(sort $(shell find tests/unit -name '*_test.cc'))
 unitProgram = $(O)/tests/unit/$(basename $(notdir $(1)))
 UNIT_TESTS := $(foreach s,$(UNIT_SOURCES),$(call unitProgram,$(s)))
-SUPPORT_SOURCES := $(wildcard tests/unit/support/*.cc)
+SUPPORT_SOURCES := $(wildcard tests/unit/support/*.cc tests/common/*.cc)
 TOOL_SOURCES := $(wildcard tests/tools/*.cc)
 SIM := $(O)/tests/skua-sim
 SCALE := $(O)/tests/skua-scale
@@ -27,7 +27,7 @@ unoptimisedTests = $(eval $(call compiledWith,$(O),$(call objects,$(1)),$(2),-O0
 CORE_TESTS := $(filter tests/unit/core/% tests/unit/s3/%,$(UNIT_SOURCES))
 CLIENT_TESTS := $(filter tests/unit/client/% tests/unit/fuse/%,$(UNIT_SOURCES)) tests/unit/support/client_world.cc \
     tests/tools/block_refs.cc tests/tools/protocol.cc
-BUSY_SUPPORT := $(wildcard tests/unit/support/group_world*.cc) tests/unit/support/seeded_bytes.cc # These compute much, so they are optimised.
+BUSY_SUPPORT := $(wildcard tests/unit/support/group_world*.cc tests/common/*.cc) tests/unit/support/seeded_bytes.cc # These compute much, so they are optimised.
 $(call unoptimisedTests,$(CORE_TESTS),tests/precompiled/core_tests.h)
 $(call unoptimisedTests,$(CLIENT_TESTS),tests/precompiled/client_tests.h)
 $(call unoptimisedTests,$(filter-out $(CORE_TESTS) $(CLIENT_TESTS) $(BUSY_SUPPORT),$(UNIT_SOURCES) $(SUPPORT_SOURCES)),tests/precompiled/server_tests.h)
@@ -55,7 +55,7 @@ $(UNIT_TESTS): | $(PRODUCT_LIBRARY)
 	$(call linkTest,$(WITH_PRODUCT) -lcpp-httplib -lgtest -lgtest_main)
 $(TEST_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o | $(PRODUCT_LIBRARY)
 	$(call linkTest,$(WITH_PRODUCT))
-COMMANDS := bulk admin mounts cli # The mirror is among them.
+COMMANDS := bulk admin mounts setup local cli # The mirror is among them.
 SERVERS_AND_CLIENT := keys client blocks shard cdc registry raft map store core
 $(MEASURING_TOOLS): $(O)/tests/%: $(O)/obj/tests/tools/%.o $(call linked,$(SERVERS_AND_CLIENT))
 	$(call linkTest)
@@ -99,7 +99,7 @@ USUAL := $(filter-out $(WITH_OTHERS),$(subst $(comma), ,$(SUITES)))
 # It calls make for each part, with as many jobs as fit.
 IN_PARTS := MAKEFLAGS= MAKELEVEL= exec python3 tests/check.py
 ifneq ($(and $(SUITES),$(PARTS)$(filter check,$(MAKECMDGOALS))),)
-$(error SUITES does not go with PARTS or with `make check`; choose with PARTS alone, which docs/testing.md lists)
+$(error SUITES does not go with PARTS or with `make check`; choose with PARTS alone, which docs/internals/testing.md lists)
 endif
 ifeq ($(SUITES),)
 test-long: test-tools | deps-long
@@ -135,10 +135,13 @@ bench-rig: all
 scale: $(SCALE)
 	@python3 tests/scale/scale.py --build $(O) $(if $(RECORD),--record)
 protocol: $(O)/tests/protocol
-	$(O)/tests/protocol > docs/protocol.md
+	$(O)/tests/protocol > docs/reference/protocol.md
+# All generated pages but the benchmarks. It starts a local cluster for some seconds.
+reference: all protocol
+	SKUA_BUILD=$(abspath $(O)) python3 tests/tools/reference.py
 lint: | deps-lint
 	@python3 tests/lint.py
 	@clang-format-19 --dry-run -Werror $$(git ls-files '*.cc' '*.h')
 	@python3 tests/new_files.py
 
-.PHONY: check test test-tools test-long test-binaries measuring-tools fuzz-binaries sim demo bench bench-record bench-rig scale lint protocol
+.PHONY: check test test-tools test-long test-binaries measuring-tools fuzz-binaries sim demo bench bench-record bench-rig scale lint protocol reference

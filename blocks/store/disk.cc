@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/file.h>
-#include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 #include <xxhash.h>
@@ -15,6 +14,7 @@
 #include "core/base/durable.h"
 #include "core/base/folder_format.h"
 #include "core/base/random.h"
+#include "core/base/text.h"
 #include "core/base/version.h"
 #include "core/data/rows.h"
 
@@ -24,9 +24,6 @@ namespace {
 constexpr const char* kKind = "skua-blocks";
 
 Error failed(const std::string& what, int error) { return Error(fromErrno(error), what + ": " + std::strerror(error)); }
-
-// The last line, of all before it.
-std::string sumLine(std::string_view text) { return "sum = " + toHex(XXH3_64bits(text.data(), text.size())) + "\n"; }
 
 std::string textOf(const DiskFormat& f) {
     std::string text = std::string("kind = ") + kKind + "\nversion = " + std::to_string(f.version) +
@@ -39,12 +36,8 @@ std::string textOf(const DiskFormat& f) {
 
 std::map<std::string, std::string> valuesOf(const std::string& text) {
     std::map<std::string, std::string> out;
-    for (std::size_t at = 0; at < text.size();) {
-        const std::size_t end = std::min(text.find('\n', at), text.size());
-        const std::string line = text.substr(at, end - at);
-        if (const auto mid = line.find(" = "); mid != line.npos) out[line.substr(0, mid)] = line.substr(mid + 3);
-        at = end + 1;
-    }
+    for (const std::string_view line : splitAt(text, '\n'))
+        if (const auto mid = line.find(" = "); mid != line.npos) out[std::string(line.substr(0, mid))] = line.substr(mid + 3);
     return out;
 }
 
@@ -60,9 +53,7 @@ Result<DiskFormat> parse(const std::string& dir, const std::string& text) {
     if (values["kind"] != kKind) return Error(Code::Invalid, path + " is of a \"" + values["kind"] + "\", not of a " + kKind);
     DiskFormat f;
     TRY(f.version, folderFormat(dir, values["version"]));
-    // Earlier releases wrote no sum.
-    if (const std::size_t end = text.find("sum = "); end != text.npos && text.substr(end) != sumLine(text.substr(0, end)))
-        return Error(Code::Corrupt, path + " is damaged: its lines do not match its sum");
+    if (contradictsItsSum(text)) return Error(Code::Corrupt, path + " is damaged: its lines do not match its sum");
     const auto cluster = fromHex(values["cluster"]), uuid = fromHex(values["uuid"]);
     if (!cluster || !uuid || !number(values["service"], f.service.value) || !number(values["incarnation"], f.incarnation.value) ||
         !number(values["capacity"], f.capacity) || !number(values["segment"], f.segment) || f.segment < 2 * kMaxBlock / 2 ||
@@ -74,13 +65,11 @@ Result<DiskFormat> parse(const std::string& dir, const std::string& text) {
 }
 
 Result<std::string> readFile(const std::string& path) {
-    const int fd = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
-    if (fd < 0) return failed(path, errno);
+    const OwnedFd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    if (!file.isOpen()) return failed(path, errno);
     std::string text(4096, '\0');
-    const ssize_t n = ::pread(fd, text.data(), text.size(), 0);
-    const int error = errno;
-    ::close(fd);
-    if (n < 0) return failed(path, error);
+    const ssize_t n = ::pread(file.get(), text.data(), text.size(), 0);
+    if (n < 0) return failed(path, errno);
     return text.substr(0, static_cast<std::size_t>(n));
 }
 
@@ -103,25 +92,25 @@ std::string holderOf(int fd) {
 }
 
 // DIR/LOCK: FORMAT itself is replaced when it changes, so it cannot be what is locked.
-Result<int> lockFolder(const std::string& dir) {
+Result<OwnedFd> lockFolder(const std::string& dir) {
     const std::string path = dir + "/LOCK";
-    const int fd = ::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-    if (fd < 0) return failed(path, errno);
-    if (::flock(fd, LOCK_EX | LOCK_NB) < 0) {
-        const Error e(Code::Busy, dir + " is in use by another process" + holderOf(fd));
-        ::close(fd);
-        return e;
-    }
+    OwnedFd lock(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
+    if (!lock.isOpen()) return failed(path, errno);
+    if (::flock(lock.get(), LOCK_EX | LOCK_NB) < 0)
+        return Error(Code::Busy, dir + " is in use by another process" + holderOf(lock.get()));
     const std::string pid = std::to_string(::getpid());
-    if (::ftruncate(fd, 0) < 0 || ::pwrite(fd, pid.data(), pid.size(), 0) < 0) {
-        const Error e = failed(path, errno);
-        ::close(fd);
-        return e;
-    }
-    return fd;
+    if (::ftruncate(lock.get(), 0) < 0 || ::pwrite(lock.get(), pid.data(), pid.size(), 0) < 0) return failed(path, errno);
+    return lock;
 }
 
 } // namespace
+
+std::string sumLine(std::string_view text) { return "sum = " + toHex(XXH3_64bits(text.data(), text.size())) + "\n"; }
+
+bool contradictsItsSum(std::string_view text) {
+    const std::size_t end = text.find("sum = ");
+    return end != text.npos && text.substr(end) != sumLine(text.substr(0, end));
+}
 
 u64 segmentBytesFor(u64 capacity) {
     if (capacity >= 32ull << 30) return 257u << 20; // 64 slots of 4 MiB and their sums
@@ -160,18 +149,15 @@ Result<> Disk::format(const std::string& dir, ClusterId cluster, u64 capacity) {
     do { f.uuid = randomFromKernel(); } while (f.uuid == 0);
     f.capacity = capacity;
     f.segment = segmentBytesFor(capacity);
-    TRY(const int lock, lockFolder(dir));
-    const auto written = durable::writeFile(dir + "/FORMAT", textOf(f));
-    ::close(lock);
-    return written;
+    TRY(const OwnedFd lock, lockFolder(dir));
+    return durable::writeFile(path, textOf(f));
 }
 
 Result<Disk> Disk::openAny(const std::string& dir) {
     TRY_OK(formatOf(dir)); // before the lock's file is made: what is not ours stays as it is
-    TRY(const int lock, lockFolder(dir));
-    Disk disk(dir, {}, lock);
-    TRY(disk.format_, formatOf(dir)); // who held the lock just now may have changed it
-    return disk;
+    TRY(OwnedFd lock, lockFolder(dir));
+    TRY(const DiskFormat format, formatOf(dir)); // who held the lock just now may have changed it
+    return Disk(dir, format, std::move(lock));
 }
 
 Result<Disk> Disk::open(const std::string& dir, ClusterId cluster) {
@@ -185,12 +171,6 @@ Result<Disk> Disk::open(const std::string& dir, ClusterId cluster) {
     TRY(Disk disk, openAny(dir));
     TRY_OK(ours(disk.info()));
     return disk;
-}
-
-Disk::~Disk() { unlock(); }
-
-void Disk::unlock() {
-    if (lock_ >= 0) ::close(std::exchange(lock_, -1));
 }
 
 Result<> Disk::write(const DiskFormat& f) const {

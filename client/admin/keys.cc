@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include "client/admin/lookup.h"
 #include "client/tree/volumes.h"
+#include "core/base/backoff.h"
 
 namespace skua::admin {
 
@@ -11,9 +12,7 @@ namespace {
 constexpr u64 kConfirmWithin = 5 * kSecond, kAskLimit = 2 * kSecond, kAskAgain = 10 * kMillisecond;
 
 Task<Result<net::AskAboutKeys::Reply>> askOnce(net::Transport& servers, net::Address to, net::AskAboutKeys ask) {
-    net::Message message;
-    message.kind = net::Kind::kKeys;
-    message.body = wire::encode(ask);
+    net::Message message{net::Kind::kKeys, wire::encode(ask), {}};
     message.level = net::AskAboutKeys::kSince;
     CO_TRY(const net::Message answer, co_await servers.call(to, std::move(message), kAskLimit));
     net::AskAboutKeys::Reply reply;
@@ -25,33 +24,28 @@ Task<Result<net::AskAboutKeys::Reply>> askOnce(net::Transport& servers, net::Add
 Task<> askServerAboutKeys(Client& client, net::Transport& servers, registry::ServerRow row, net::AskAboutKeys ask,
                           ServerKeys& into) {
     const u64 until = client.clock.now().value + kConfirmWithin;
-    for (u64 pause = kAskAgain;; pause = std::min(2 * pause, 200 * kMillisecond)) {
+    for (Backoff pauses(kAskAgain, 200 * kMillisecond);;) {
         into.told = co_await askOnce(servers, row.address, ask);
         const bool runs = into.told.code() == Code::Busy || hintIfUp(client.cluster.serverHints(), row.id);
-        if (into.told || !runs || client.clock.now().value >= until) co_return Ok{};
-        co_await sleepFor(client.clock, pause);
+        if (into.told || !runs || client.clock.now().value >= until) co_return;
+        co_await sleepFor(client.clock, pauses.next());
     }
 }
 
 } // namespace
 
 Task<Result<>> waitForKeyLevel(Client& client) {
-    constexpr int kLooks = 100;
-    const registry::GetLevels ask;
     for (int look = 1;; look++) {
-        const auto levels = co_await client.metadata.caller().query(kRegistryGroup, ask);
+        const auto levels = co_await askGroup<registry::GetLevels>(client, kRegistryGroup);
         if (!levels && levels.code() != Code::Invalid) co_return levels.error();
         if (levels && levels->ready >= levelFor(Feature::kVolumes)) co_return Ok{};
-        const bool soon = co_await client.metadata.features().comesSoon(Feature::kVolumes);
-        if (!soon || look == kLooks)
+        const bool again = co_await client.metadata.features.pauseFor(Feature::kVolumes, look);
+        if (!again)
             co_return Error(Code::NotSupported, "named keys need level 9: `skua admin upgrade` says how to raise the level");
-        co_await sleepFor(client.clock, 200 * kMillisecond);
     }
 }
 
-Task<Result<net::KeyList>> listKeys(Client& client) {
-    return client.metadata.caller().query(kRegistryGroup, registry::GetKeys{});
-}
+Task<Result<net::KeyList>> listKeys(Client& client) { return askGroup<registry::GetKeys>(client, kRegistryGroup); }
 
 Result<net::KeyRow> keyNamed(const net::KeyList& list, const std::string& name) {
     const auto key = std::ranges::find(list.keys, name, &net::KeyRow::name);
@@ -93,13 +87,6 @@ Task<std::vector<ServerKeys>> askAboutKeys(Client& client, net::Transport& serve
     }
     co_await asking.all();
     co_return all;
-}
-
-std::string unconfirmed(const std::vector<ServerKeys>& servers) {
-    std::string names;
-    for (const ServerKeys& server : servers)
-        if (!server.told) names += (names.empty() ? "" : ", ") + server.name;
-    return names;
 }
 
 std::set<net::KeyUser> usersOf(const std::vector<ServerKeys>& servers) {

@@ -1,4 +1,4 @@
-// Administers keys: asks the registry to change its list, and the servers what they know of it (docs/security.md).
+// Administers keys: asks the registry to change its list, and the servers what they know of it (docs/operating/security.md).
 // The client and the transport must show the cluster's key.
 #pragma once
 
@@ -9,11 +9,11 @@ namespace skua::admin {
 // A new cluster reaches its level a few seconds after its start, and this waits for that. NotSupported: it has a lower one.
 Task<Result<>> waitForKeyLevel(Client& client);
 Task<Result<net::KeyList>> listKeys(Client& client);
-// Sends one of the changes of registry/key_messages.h. The registry's own group reaches a level a moment after the cluster.
+// Sends one of the changes of core/cluster/key_messages.h. The registry's own group reaches a level a moment after the cluster.
 template <class R>
 Task<Result<typename R::Reply>> changeKeys(Client& client, R request) {
     for (int attempt = 1;; attempt++) {
-        auto reply = co_await client.metadata.caller().mutate(kRegistryGroup, request);
+        auto reply = co_await client.metadata.caller.mutate(kRegistryGroup, request);
         if (reply.code() != Code::NotSupported || attempt == 50) co_return reply;
         co_await sleepFor(client.clock, 100 * kMillisecond);
     }
@@ -29,8 +29,6 @@ struct ServerKeys {
 };
 // Asks all servers. Those that run get a few seconds to fetch the wanted list.
 Task<std::vector<ServerKeys>> askAboutKeys(Client& client, net::Transport& servers, net::AskAboutKeys ask);
-// "blocks-1, shard-2": those with an error. Empty: there are none.
-std::string unconfirmed(const std::vector<ServerKeys>& servers);
 // Of all servers together.
 std::set<net::KeyUser> usersOf(const std::vector<ServerKeys>& servers);
 

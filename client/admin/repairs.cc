@@ -7,12 +7,11 @@ namespace skua::admin {
 
 namespace {
 
-Task<> askShard(Client& client, ShardId shard, const std::vector<BlockServiceId>& disks, RepairReport& r) {
+Task<Result<>> askShard(Client& client, ShardId shard, const std::vector<BlockServiceId>& disks, RepairReport& r) {
     shard::GetRepairs ask;
     ask.disks = disks;
-    const auto reply = co_await client.metadata.caller().query(groupOf(shard), std::move(ask));
-    shard::GetMoves about;
-    const auto moves = co_await client.metadata.caller().query(groupOf(shard), about);
+    const auto reply = co_await client.metadata.caller.query(groupOf(shard), std::move(ask));
+    const auto moves = co_await askGroup<shard::GetMoves>(client, groupOf(shard));
     if (moves) { // an earlier release moves nothing
         r.moves.under_way += moves->under_way;
         r.moves.blocks_per_hour += moves->blocks_per_hour;
@@ -48,8 +47,8 @@ Task<RepairReport> askRepairs(Client& client, std::vector<BlockServiceId> disks)
         found.known = found.complete = false;
         co_return found;
     }
-    const std::function<Task<>(ShardId)> ask = [&](ShardId shard) { return askShard(client, shard, disks, found); };
-    co_await forEachShard(client, ask);
+    const ShardWork ask = [&](ShardId shard) { return askShard(client, shard, disks, found); };
+    (void)co_await forEachShard(client, ask);
     co_return found;
 }
 
@@ -60,17 +59,16 @@ u64 RepairReport::secondsLeft() const {
 std::string RepairReport::text() const {
     std::string text;
     if (spans > 0) {
-        text += fmt::format("repair: {}{} {} of files to go", complete ? "" : "at least ", spans, spans == 1 ? "part" : "parts");
+        text += fmt::format("repair: {}{} of files to go", complete ? "" : "at least ", counted(spans, "part"));
         if (bytes_per_s > 0) text += fmt::format(", {} a second", client::humanBytes(bytes_per_s));
         if (const u64 left = secondsLeft()) text += fmt::format(", about {} left", inWords(left));
         text += "\n";
     }
     if (blocked > 0)
         text += fmt::format(
-            "repair waits: for {} {} of files there is no failure domain left that takes blocks; bring a disk back, or add one "
-            "in "
+            "repair waits: for {} of files there is no failure domain left that takes blocks; bring a disk back, or add one in "
             "another domain\n",
-            blocked, blocked == 1 ? "part" : "parts");
+            counted(blocked, "part"));
     return text;
 }
 
@@ -108,13 +106,8 @@ std::vector<BlockServiceId> disksToEmpty(const registry::ClusterMap& map) {
 std::set<u32> forgetLost(registry::ClusterMap& map, const RepairReport& repairs, client::Cluster& cluster) {
     std::set<u32> gone;
     if (!repairs.known) return gone;
-    const auto& services = cluster.services();
-    const auto up = [&](BlockServiceId id) {
-        const auto at = services.find(id.value);
-        return at != services.end() && at->second.up;
-    };
     for (const registry::DiskRow& disk : map.disks)
-        if (disk.state == registry::DiskState::kDead && !up(disk.id) && !repairs.referred.contains(disk.id.value))
+        if (disk.state == registry::DiskState::kDead && !responds(cluster, disk.id) && !repairs.referred.contains(disk.id.value))
             gone.insert(disk.id.value);
     std::erase_if(map.disks, [&](const registry::DiskRow& disk) { return gone.contains(disk.id.value); });
     std::erase_if(map.servers, [&](const registry::ServerRow& server) {

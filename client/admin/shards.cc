@@ -32,8 +32,7 @@ Task<Result<u16>> addShards(Client& client, u64 count, std::function<void()> beg
     CO_TRY_OK(known);
     CO_TRY_OK(co_await client.cluster.refresh());
     // New shards would erase the blocks that a newer backup still needs.
-    const backup::GetRestored restored;
-    CO_TRY(const auto root, co_await client.metadata.caller().query(groupOf(kRoot.shard()), restored));
+    CO_TRY(const auto root, co_await askGroup<backup::GetRestored>(client, groupOf(kRoot.shard())));
     if (!root.confirmed)
         co_return Error(Code::Conflict, "a restore is not confirmed yet; run `skua admin restore --confirm` first");
     const u16 from = client.cluster.shards();
@@ -41,7 +40,7 @@ Task<Result<u16>> addShards(Client& client, u64 count, std::function<void()> beg
         co_return Error(Code::Invalid, fmt::format("the cluster has {} shards and can have {}, so at most {} can be added", from,
                                                    kMostShards, kMostShards - from));
     const registry::AddShards add{from, static_cast<u16>(from + count)};
-    CO_TRY_OK(co_await client.metadata.caller().mutate(kRegistryGroup, add));
+    CO_TRY_OK(co_await client.metadata.caller.mutate(kRegistryGroup, add));
     if (began) began();
     for (const u64 end = client.clock.now().value + kAddingTakesNs; client.clock.now().value < end;) {
         const auto now = co_await client.cluster.askShards();

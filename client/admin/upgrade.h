@@ -1,5 +1,5 @@
 // What is to be said about an upgrade: which server runs which release, what the next level waits for, and what to type next.
-// `admin upgrade` and `status` show it. reportUpgrade() is pure; the tasks ask the registry. Design: docs/upgrades.md.
+// `admin upgrade` and `status` show it. reportUpgrade() is pure; the tasks ask the registry. Design: docs/operating/upgrades.md.
 #pragma once
 
 #include <nlohmann/json.hpp>
@@ -34,8 +34,5 @@ Task<Result<>> lookAtUpgrade(Client& client, UpgradeFacts& facts);
 // Holds the level, or raises it now, and waits for the effect. The client must show the cluster's key. False: the registry has
 // refused, because a server does not respond or runs an earlier release. `facts` are those of the last look.
 Task<Result<bool>> steerUpgrade(Client& client, bool hold, UpgradeFacts& facts);
-
-// "9 minutes", "40 seconds".
-std::string spanText(u64 ms);
 
 } // namespace skua::admin

@@ -26,19 +26,19 @@ struct Opened : Once {
 };
 
 // The file of one range. The range of a handle follows a rewrite of its file, and that of a path does not.
-// A handle is in use only between take() and letGo(), so closing it never waits for the program's thread.
+// A handle is in use only between acquire() and release(), so closing it never waits for the program's thread.
 class Source {
 public:
     Source(Request& request, Opened& own, const std::string& path) : request_(request), own_(&own), path_(path) {}
     Source(Request& request, skua_file number) : request_(request), number_(number) {}
 
-    Result<> take() {
-        if (own_) return Ok{};
+    Result<> acquire() {
+        if (own_) return own_->result;
         TRY(Use use, request_.session->useForReading(request_, number_));
         use_.emplace(std::move(use));
         return Ok{};
     }
-    void letGo() { use_.reset(); }
+    void release() { use_.reset(); }
     bool follows() const { return !own_; }
     vfs::File& file() { return own_ ? *own_->file : (*use_)->file; }
     std::string path() const { return use_ ? (*use_)->path : path_; }
@@ -82,7 +82,6 @@ public:
         for (std::size_t n = 0; n < kWorkers && next_ < batch_.ranges.size(); n++) workers.spawn(work());
         co_await workers.all();
         for (auto& [_, opened] : files_) co_await close(opened); // if some ranges were left out
-        co_return Ok{};
     }
 
 private:
@@ -98,20 +97,21 @@ private:
             else if (range.file == 0) co_await readByPath(index);
             else co_await read(index, nullptr);
         }
-        co_return Ok{};
     }
 
-    // Call it before the next wait: all workers share the errno value that refuse() has left in the batch.
-    Ok note(std::size_t index, const std::string& path, const Result<>& done) {
-        if (done) return {};
-        batch_.subject = path;
+    // True: `done` is an error, and is now the result of the range. Call it before the next wait: all workers share the errno
+    // value that refuse() has left in the batch.
+    template <class T>
+    bool fails(std::size_t index, const Source& source, const Result<T>& done) {
+        if (done) return false;
+        batch_.subject = source.path();
         auto [errnum, message] = batch_.describe(done.error());
         batch_.ranges[index].result = -errnum;
         timedOut_ = timedOut_ || errnum == ETIMEDOUT;
-        if (index > firstFailed_) return {};
+        if (index > firstFailed_) return true;
         firstFailed_ = index;
         batch_.firstMessage = std::move(message);
-        return {};
+        return true;
     }
 
     Task<> readByPath(std::size_t index) {
@@ -125,22 +125,19 @@ private:
         }
         auto ready = opened.done.wait();
         (void)co_await ready;
-        if (opened.result) co_await read(index, &opened);
-        else note(index, path, opened.result);
-        if (--opened.ranges > 0) co_return Ok{};
+        co_await read(index, &opened);
+        if (--opened.ranges > 0) co_return;
         co_await close(opened);
         files_.erase(path);
-        co_return Ok{};
     }
 
     Task<> close(Opened& opened) {
         if (opened.file && opened.file->state() == vfs::File::State::kOpen) (void)co_await opened.file->close(batch_);
-        co_return Ok{};
     }
 
     // The batch resolves each directory only once.
     Task<Result<>> open(vfs::File& file, std::string path) {
-        vfs::Paths paths(vfs_, batch_);
+        vfs::Paths& paths = *batch_.paths;
         const std::size_t slash = path.rfind('/');
         if (slash == path.npos) co_return co_await paths.open(file, path, O_RDONLY, 0);
         const std::string parent = path.substr(0, slash + 1);
@@ -161,41 +158,38 @@ private:
     Task<> read(std::size_t index, Opened* opened) {
         const Range& range = batch_.ranges[index];
         Source source = opened ? Source(batch_, *opened, range.path) : Source(batch_, range.file);
-        Result<> ready = source.take();
+        Result<> ready = source.acquire();
         if (ready && source.follows()) ready = co_await vfs_.attributes.refresh(source.file().node());
-        if (!ready) co_return note(index, source.path(), ready);
+        if (fails(index, source, ready)) co_return;
         const u64 end = static_cast<u64>(vfs_.attributes.statOf(*source.file().node()).st_size);
-        source.letGo();
+        source.release();
         const u64 back = u64{0} - static_cast<u64>(range.offset);
         const u64 from = range.offset < 0 ? end - std::min(end, back) : std::min(end, static_cast<u64>(range.offset));
         const u64 size = std::min(range.size, end - from);
-        if (size <= kLargeRange) co_return co_await readSteps(source, index, from, size);
-        auto turn = large_.acquire();
-        co_await turn;
+        const bool large = size > kLargeRange;
+        if (large) co_await large_.acquire();
         co_await readSteps(source, index, from, size);
-        large_.release();
-        co_return Ok{};
+        if (large) large_.release();
     }
 
     Task<> readSteps(Source& source, std::size_t index, u64 from, u64 size) {
         u64 done = 0;
         for (bool more = true; more && !batch_.gone() && !batch_.ranges[index].unwanted;) {
-            if (const auto taken = source.take(); !taken) co_return note(index, source.path(), taken);
+            if (fails(index, source, source.acquire())) co_return;
             const u64 wanted = std::min(size - done, kLargeStep);
             Result<std::vector<Buffer>> pieces = std::vector<Buffer>();
             if (wanted > 0) pieces = co_await source.read(from + done, wanted);
-            if (!pieces) co_return note(index, source.path(), pieces.error());
+            if (fails(index, source, pieces)) co_return;
             u64 got = 0;
             for (const Buffer& piece : *pieces) got += piece.size();
-            if (const auto same = source.checkUnchanged(got < wanted); !same) co_return note(index, source.path(), same);
+            if (fails(index, source, source.checkUnchanged(got < wanted))) co_return;
             Step step{index, size, done, forAnyThread(source.file(), std::move(*pieces))};
-            source.letGo();
+            source.release();
             co_await batch_.put(std::move(step), got);
             done += got;
             more = got == wanted && done < size;
         }
         batch_.ranges[index].result = static_cast<i64>(done);
-        co_return Ok{};
     }
 
     Batch& batch_;
@@ -218,7 +212,6 @@ Task<> Batch::run(std::shared_ptr<Batch> batch) {
     (void)co_await batch->work();
     batch->waiting_.last = true;
     batch->filled_.pulse();
-    co_return Ok{};
 }
 
 Task<> Batch::put(Step step, u64 bytes) {
@@ -226,18 +219,17 @@ Task<> Batch::put(Step step, u64 bytes) {
         auto taken = emptied_.wait();
         (void)co_await taken;
     }
-    if (abandoned_) co_return Ok{};
+    if (abandoned_) co_return;
     // A piece occupies at least a page, however short it is.
     waitingBytes_ += std::max<u64>(bytes, kPage);
     waiting_.steps.push_back(std::move(step));
     if (waitingBytes_ >= kLeastPortion) filled_.pulse();
-    co_return Ok{};
 }
 
 Task<Result<Portion>> Batch::takePortion(Request& request, std::shared_ptr<Batch> batch, std::vector<std::size_t> unwanted) {
     if (batch->pid() != request.pid()) co_return request.refuse(EBADF, "the call was begun by the parent process");
     if (!batch->session) {
-        batch->session = request.session;
+        request.session->adopt(*batch);
         batch->session->vfs.start(run(batch));
     }
     for (const std::size_t index : unwanted) batch->ranges[index].unwanted = true;

@@ -24,7 +24,7 @@ class RequestFor final : public Request {
 public:
     using Work = Task<Result<T>> (*)(Request&, P...);
     RequestFor(vfs::Caller caller, Work work, P... arguments)
-        : Request(caller, ""), work_(work), arguments_(std::move(arguments)...) {
+        : Request(caller), work_(work), arguments_(std::move(arguments)...) {
         std::apply([&](const auto&... all) { (noteSubject(all), ...); }, arguments_);
     }
     Task<Result<>> work() override {
@@ -85,5 +85,13 @@ inline skua_time timeFrom(const timespec& time) { return {time.tv_sec, time.tv_n
 struct skua_stat attributesOf(vfs::Vfs& vfs, const vfs::Node& node);
 // For the calls that return a length: it stores `bytes` unless `size` is 0.
 i64 copyOut(const std::string& bytes, void* into, std::size_t size);
+
+template <class... P, class... A>
+i64 performForBytes(void* into, std::size_t size, skua_fs* fs, Task<Result<std::string>> (*work)(Request&, P...),
+                    A... arguments) {
+    std::string bytes;
+    const int failed = performInto(bytes, fs, work, arguments...);
+    return failed ? failed : copyOut(bytes, into, size);
+}
 
 } // namespace skua::api

@@ -1,10 +1,10 @@
 #include "client/api/engine.h"
 
 #include <unistd.h>
-#include <csignal>
 #include <fstream>
 #include <thread>
 #include "client/api/kept_memory.h"
+#include "core/async/thread_pool.h"
 
 namespace skua::api {
 
@@ -30,7 +30,6 @@ Result<std::unique_ptr<client::Process>> connect(client::ProcessOptions options)
 Task<> serveRequest(std::shared_ptr<Request> request) {
     const auto done = co_await request->work();
     request->finish(done);
-    co_return Ok{};
 }
 
 } // namespace
@@ -42,13 +41,10 @@ vfs::Caller Engine::caller() const { return {::geteuid(), ::getegid(), pid_, uma
 
 std::shared_ptr<Engine> Engine::start(client::ProcessOptions options) {
     std::shared_ptr<Engine> engine(new Engine());
-    sigset_t all, before;
-    sigfillset(&all);
-    pthread_sigmask(SIG_BLOCK, &all, &before);
+    const SignalsBlocked blocked;
     try {
         std::thread([engine, options = std::move(options)] { engine->run(options); }).detach();
     } catch (const std::system_error& e) { engine->end_ = noThread(e); }
-    pthread_sigmask(SIG_SETMASK, &before, nullptr);
     return engine;
 }
 
@@ -103,7 +99,7 @@ void Engine::answerBell() {
     const auto requests = std::exchange(requests_, {});
     hold.unlock();
     for (const auto& request : requests) {
-        request->session = session_;
+        session_->adopt(*request);
         session_->vfs.start(serveRequest(request));
     }
 }
@@ -126,9 +122,9 @@ bool Engine::ended() {
     return end_.has_value();
 }
 
-bool Engine::awaitEnd(std::chrono::milliseconds most) {
+void Engine::awaitEnd(std::chrono::milliseconds most) {
     std::unique_lock hold(lock_);
-    return changed_.wait_for(hold, most, [this] { return end_.has_value(); });
+    changed_.wait_for(hold, most, [this] { return end_.has_value(); });
 }
 
 void Engine::pause() {

@@ -24,10 +24,7 @@ Task<Result<>> closeWhenUnused(std::shared_ptr<Handle> handle, vfs::Call call) {
     co_return co_await handle->file.close(call);
 }
 
-Task<> closeLater(std::shared_ptr<Handle> handle, vfs::Call call) {
-    (void)co_await closeWhenUnused(std::move(handle), call);
-    co_return Ok{};
-}
+Task<> closeLater(std::shared_ptr<Handle> handle, vfs::Call call) { (void)co_await closeWhenUnused(std::move(handle), call); }
 
 } // namespace
 
@@ -38,12 +35,17 @@ std::vector<Buffer> forAnyThread(const vfs::File& file, std::vector<Buffer> piec
 }
 
 Task<Result<>> CatchingUp::locked(vfs::NodePtr, Attributes, bool everything) {
-    if (everything) (void)co_await client_.metadata.watches().catchUp();
+    if (everything) (void)co_await client_.metadata.watches.catchUp();
     co_return Ok{};
 }
 
 Session::Session(client::Client& client) : front(client), vfs(client, front, withoutLeases()), whole(client) {
     vfs.startBackground();
+}
+
+void Session::adopt(Request& request) {
+    request.session = this;
+    request.paths.emplace(vfs, request);
 }
 
 Use Session::add(skua_file number, std::string path) {

@@ -6,6 +6,7 @@
 namespace skua::cli {
 
 void addCluster(Commands& all);
+void addSetup(Commands& all);
 void addStatus(Commands& all);
 void addTop(Commands& all);
 void addMount(Commands& all);
@@ -31,7 +32,6 @@ void addRm(Commands& all);
 void addLn(Commands& all);
 void addTouch(Commands& all);
 void addChmod(Commands& all);
-void addChown(Commands& all);
 void addXattr(Commands& all);
 void addVersions(Commands& all);
 void addUndelete(Commands& all);

@@ -1,22 +1,23 @@
 #include "client/cli/command.h"
 
+#include <dirent.h>
 #include <fmt/format.h>
-#include <fnmatch.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <cerrno>
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 #include <nlohmann/json.hpp>
-#include "client/budgets.h"
+#include "client/admin/calls.h"
 #include "client/cli/mount_path.h"
-#include "core/base/machine.h"
+#include "client/host/programs.h"
 
 namespace skua::cli {
 
-std::string Commands::groupHelp(const std::string& name) const {
+namespace {
+
+std::string groupHelp(const std::string& name) {
     if (name == "cluster") return "Manages a cluster on this machine";
     if (name == "policy") return "Shows and changes how files are stored";
     if (name == "volume") return "Manages volumes, to which keys can be confined";
@@ -29,38 +30,6 @@ std::string Commands::groupHelp(const std::string& name) const {
     return "Commands for administrators";
 }
 
-Flags& Commands::add(const std::string& name, const std::string& help, const std::string& example, std::function<int()> run) {
-    Flags* parent = &root_;
-    std::string own = name;
-    for (std::size_t space = name.find(' '); space != name.npos; space = name.find(' ', space + 1)) {
-        const std::string group = name.substr(0, space);
-        auto known = std::ranges::find(groups_, group, &decltype(groups_)::value_type::first);
-        if (known == groups_.end()) {
-            known = groups_.emplace(known, group, &parent->command(own.substr(0, own.find(' ')), groupHelp(group)));
-            known->second->requireCommand();
-        }
-        parent = known->second;
-        own = name.substr(space + 1);
-    }
-    Flags& flags = parent->command(own, help);
-    if (!example.empty()) flags.example(example);
-    if (!name.starts_with("cluster ") && !name.starts_with("internal "))
-        flags.option("--config", settings.config, "Configuration file of the cluster");
-    all_.push_back({name, help, example, &flags, std::move(run)});
-    return flags;
-}
-
-const Flags& Commands::chosen() const {
-    return *std::ranges::find_if(all_, [](const Command& c) { return c.flags->chosen(); })->flags;
-}
-
-int Commands::run() {
-    for (const Command& c : all_)
-        if (c.flags->chosen()) return c.run();
-    return usage("a command is missing; `skua --help` lists them");
-}
-
-namespace {
 // One line a message, whatever names are in it: control characters as \ooo.
 std::string oneLine(const std::string& message) {
     std::string out;
@@ -80,7 +49,36 @@ Task<int> workOnEach(Client& client, const std::vector<std::string>& texts, cons
     }
     co_return code;
 }
+
 } // namespace
+
+Flags& Commands::add(const std::string& name, const std::string& help, const std::string& example, Run run) {
+    Flags* parent = &root_;
+    std::size_t word = 0; // where the next word of the name begins
+    for (std::size_t space; (space = name.find(' ', word)) != name.npos; word = space + 1) {
+        Flags*& group = groups_[name.substr(0, space)];
+        if (!group) group = &parent->command(name.substr(word, space - word), groupHelp(name.substr(0, space)));
+        group->requireCommand();
+        parent = group;
+    }
+    Flags& flags = parent->command(name.substr(word), help);
+    if (!example.empty()) flags.example(example);
+    if (!name.starts_with("cluster ") && !name.starts_with("internal "))
+        flags.option("--config", settings.config, "Configuration file of the cluster");
+    all_.push_back({name, help, example, &flags, std::move(run)});
+    return flags;
+}
+
+const Commands::Command& Commands::chosen() const {
+    const auto command = std::ranges::find_if(all_, [](const Command& c) { return c.flags->chosen(); });
+    CHECK(command != all_.end());
+    return *command;
+}
+
+int Commands::run() const {
+    const Result<int> code = chosen().run();
+    return code ? *code : usage(code.error().detail);
+}
 
 int fail(const std::string& message) {
     std::fprintf(stderr, "skua: %s\n", oneLine(message).c_str());
@@ -92,6 +90,8 @@ int usage(const std::string& message) {
     fail(message);
     return kUsage;
 }
+void printWarning(const std::string& message) { fail(message); }
+void printProgress(const std::string& line) { std::fprintf(stderr, "%s\n", line.c_str()); }
 void flushOutput(bool fine) {
     if (std::fflush(stdout) == 0 && fine) return;
     if (errno != EPIPE) std::fprintf(stderr, "skua: standard output: %s\n", std::strerror(errno));
@@ -112,25 +112,9 @@ void JsonList::add(const nlohmann::json& value) {
 }
 void JsonList::end() { print(any_ ? "\n]\n" : "[]\n"); }
 
-int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits,
-                const std::string& administrator) {
-    client::ProcessOptions options;
-    options.administrator = administrator;
-    options.client.limits = limits;
-    options.config = settings.config;
-    const auto waiting = [](const std::string& why) { std::fprintf(stderr, "skua: waiting for the cluster: %s\n", why.c_str()); };
-    options.waiting = waiting;
-    client::fitBudgets(options.client, usableMemory());
-    auto process = client::Process::make(std::move(options));
-    if (!process) {
-        const Error& e = process.error();
-        if (e.code != Code::NotFound) return fail(e);
-        return fail(e.detail + (e.detail.find("cluster up") == std::string::npos
-                                    ? "; `skua cluster up` makes a cluster on this machine"
-                                    : ""));
-    }
-    (*process)->client().spaceWait.tell = waiting;
-    return work(**process);
+int withProcess(const Settings& settings, const ProcessWork& work, net::CallerLimits limits, const std::string& administrator) {
+    const auto process = admin::connect(settings.config, printWarning, limits, administrator);
+    return process ? exitCode(work(**process)) : fail(process.error().detail);
 }
 
 int withClient(client::Process& process, const std::function<Task<Result<>>(Client&)>& work) {
@@ -164,7 +148,12 @@ int forEachPath(const Settings& settings, const std::vector<std::string>& texts,
     return withClientCode(settings, [&](Client& client) { return workOnEach(client, texts, work); });
 }
 
-bool matches(const std::string& pattern, const std::string& name) { return fnmatch(pattern.c_str(), name.c_str(), 0) == 0; }
+int execProgram(const std::vector<std::string>& command) {
+    const auto program = host::findProgram(command.front());
+    if (!program) return fail(program.error());
+    ::execv(program->c_str(), host::pointersTo(command).data());
+    return fail(*program + " cannot be run");
+}
 
 client::Owner ourOwner() { return {getuid(), getgid()}; }
 
@@ -175,15 +164,7 @@ std::string shownName(const std::string& name) {
 
 std::string modeText(u32 mode) {
     std::string s = "?rwxrwxrwx";
-    switch (mode & S_IFMT) {
-        case S_IFDIR: s[0] = 'd'; break;
-        case S_IFLNK: s[0] = 'l'; break;
-        case S_IFIFO: s[0] = 'p'; break;
-        case S_IFSOCK: s[0] = 's'; break;
-        case S_IFCHR: s[0] = 'c'; break;
-        case S_IFBLK: s[0] = 'b'; break;
-        default: s[0] = '-';
-    }
+    s[0] = "-pc-d-b---l-s---"[IFTODT(mode)]; // by the DT_ number of the type
     for (int i = 0; i < 9; i++)
         if (!(mode >> (8 - i) & 1)) s[static_cast<std::size_t>(i + 1)] = '-';
     if (mode & S_ISUID) s[3] = mode & S_IXUSR ? 's' : 'S';
@@ -193,7 +174,7 @@ std::string modeText(u32 mode) {
 }
 
 nlohmann::json toJson(Client& client, const Attributes& a) {
-    return {{"inode", client.metadata.snapshots().shownNumber(a.inode.value)},
+    return {{"inode", client.metadata.snapshots.shownNumber(a.inode.value)},
             {"mode", a.mode},
             {"uid", a.uid},
             {"gid", a.gid},
@@ -207,12 +188,6 @@ nlohmann::json toJson(Client& client, const Attributes& a) {
             {"content", a.content.value},
             {"generation", a.generation.value},
             {"entries", a.entries}};
-}
-
-Wall wallNow() {
-    timespec now{};
-    clock_gettime(CLOCK_REALTIME, &now);
-    return {static_cast<u64>(now.tv_sec) * kSecond + static_cast<u64>(now.tv_nsec)};
 }
 
 } // namespace skua::cli

@@ -11,10 +11,12 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <nlohmann/json_fwd.hpp>
 #include <string>
 #include <vector>
+#include "client/admin/sentences.h"
 #include "client/process.h"
 #include "client/tree/walk.h"
 #include "client/wording.h"
@@ -36,29 +38,29 @@ struct Settings {
 
 class Commands {
 public:
-    Commands(Flags& root, Settings& settings) : root_(root), settings(settings) {}
+    Commands(Flags& root, Settings& settings) : settings(settings), root_(root) {}
+    // Returns the exit code. An Error is about the command line: its detail is printed, and the code is kUsage.
+    using Run = std::function<Result<int>()>;
     // `name` may be several words ("admin key add"): the groups before the last are made once.
-    Flags& add(const std::string& name, const std::string& help, const std::string& example, std::function<int()> run);
-    // Of the command that was chosen; kUsage if none.
-    int run();
-
-    const Flags& chosen() const; // for the command that runs
+    Flags& add(const std::string& name, const std::string& help, const std::string& example, Run run);
 
     struct Command {
         std::string name, help, example;
         Flags* flags = nullptr;
-        std::function<int()> run;
+        Run run;
     };
     const std::vector<Command>& all() const { return all_; }
-    std::string groupHelp(const std::string& name) const;
+    // These three need a command line that was parsed and that names a command.
+    const Command& chosen() const;
+    bool given(const std::string& option) const { return chosen().flags->given(option); }
+    int run() const; // returns the exit code
+
+    Settings& settings;
 
 private:
     Flags& root_;
-    std::vector<std::pair<std::string, Flags*>> groups_;
+    std::map<std::string, Flags*> groups_;
     std::vector<Command> all_;
-
-public:
-    Settings& settings;
 };
 
 // --- for commands ----------------------------------------------------------------------------------------------
@@ -72,6 +74,16 @@ using client::told;
 int fail(const Error& error);
 int fail(const std::string& message);
 int usage(const std::string& message);
+void printWarning(const std::string& message); // as fail()
+void printProgress(const std::string& line);   // to stderr, as it is
+// Returns the exit code of a command that passes errors up, and prints its error.
+inline int exitCode(const Result<int>& done) { return done ? *done : fail(done.error()); }
+// Puts the name of the option in front of the reason why its value is refused.
+template <class T>
+Result<T> ofOption(const std::string& option, Result<T> parsed) {
+    if (parsed) return parsed;
+    return admin::wholeError(Code::Invalid, option + ": " + parsed.error().detail);
+}
 void print(const char* text);
 void print(const std::string& text); // to stdout; a closed pipe ends the program silently
 void print(const nlohmann::json& value);
@@ -91,7 +103,8 @@ int withClient(client::Process& process, const std::function<Task<Result<>>(Clie
 // The same, with exit codes of its own.
 int withClientCode(const Settings& settings, const std::function<Task<int>(Client&)>& work);
 // `limits`: of metadata requests. `administrator`: as in ProcessOptions.
-int withProcess(const Settings& settings, const std::function<int(client::Process&)>& work, net::CallerLimits limits = {},
+using ProcessWork = std::function<Result<int>(client::Process&)>;
+int withProcess(const Settings& settings, const ProcessWork& work, net::CallerLimits limits = {},
                 const std::string& administrator = {});
 
 // Runs `work` with a path as the user wrote it. One that is no path in SkuaFS is a usage error.
@@ -104,17 +117,17 @@ inline client::Walk reportingWalk(u32 depth_most = ~0u) {
     return {[](const Error& error) { fail(error); }, depth_most};
 }
 
+// Replaces this process by one of our programs. It returns only if that fails.
+int execProgram(const std::vector<std::string>& command);
+
 using client::shellQuoted;
 // For stdout: quoted on a terminal, the very bytes elsewhere.
 std::string shownName(const std::string& name);
 
-// Like a shell's: * ? [a-z].
-bool matches(const std::string& pattern, const std::string& name);
 client::Owner ourOwner(); // of new files: the user who runs us
 using client::humanBytes;
 std::string humanTime(Wall wall); // "2026-11-22 13:05"
 std::string modeText(u32 mode);   // "drwxr-xr-x"
 nlohmann::json toJson(Client& client, const Attributes& a);
-Wall wallNow();
 
 } // namespace skua::cli

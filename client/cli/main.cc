@@ -2,7 +2,6 @@
 #include <filesystem>
 #include "client/cli/all.h"
 #include "client/cli/interrupt.h"
-#include "client/cli/setup/setup.h"
 #include "core/base/config.h"
 #include "core/base/log.h"
 
@@ -22,24 +21,23 @@ int main(int argc, char** argv) {
     Commands all(root, settings);
     // --help lists the commands in this order.
     for (auto* add :
-         {addCluster,     addSetup,  addStatus,   addTop,    addMount,     addCp,       addPut,       addCat,   addLs,
-          addTree,        addFind,   addStat,     addDu,     addDf,        addMkdir,    addRmdir,     addMv,    addRm,
-          addLn,          addTouch,  addChmod,    addChown,  addXattr,     addVersions, addUndelete,  addPurge, addPolicy,
-          addPolicyApply, addVolume, addSnapshot, addMirror, addBenchDisk, addBenchIo,  addBenchMeta, addAdmin, addInternal})
+         {addCluster, addSetup,    addStatus, addTop,       addMount,    addCp,        addPut,   addCat,     addLs,
+          addTree,    addFind,     addStat,   addDu,        addDf,       addMkdir,     addRmdir, addMv,      addRm,
+          addLn,      addTouch,    addChmod,  addXattr,     addVersions, addUndelete,  addPurge, addPolicy,  addPolicyApply,
+          addVolume,  addSnapshot, addMirror, addBenchDisk, addBenchIo,  addBenchMeta, addAdmin, addInternal})
         add(all);
     root.example("skua cluster up && skua cp -r /etc skua:/etc && skua ls -l /etc");
     root.parse(argc, argv);
     // These would otherwise act on another cluster than the one that the user has named.
-    for (const Commands::Command& command : all.all()) {
-        if (!command.flags->chosen() || settings.config.empty()) continue;
-        const bool cluster = command.name.starts_with("cluster ");
+    if (!settings.config.empty()) {
+        const std::string& name = all.chosen().name;
         std::error_code ec;
-        if (cluster && !command.flags->given("--dir")) {
-            if (std::filesystem::equivalent(settings.config, skua::defaultClusterFolder() + "/skua.conf", ec)) continue;
-            return usage("`skua cluster` takes the cluster's folder with --dir, not --config");
+        if (name.starts_with("cluster ") && !all.given("--dir")) {
+            if (!std::filesystem::equivalent(settings.config, skua::defaultClusterFolder() + "/skua.conf", ec))
+                return usage("`skua cluster` takes the cluster's folder with --dir, not --config");
+        } else if (name.starts_with("cluster ") || name == "setup" || name == "bench disk" || name.starts_with("internal ")) {
+            fail("warning: --config has no effect on `skua " + name + "`");
         }
-        if (cluster || command.name == "setup" || command.name == "bench disk" || command.name.starts_with("internal "))
-            fail("warning: --config has no effect on `skua " + command.name + "`");
     }
     const int code = all.run();
     flushOutput();

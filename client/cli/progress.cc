@@ -9,25 +9,24 @@
 
 namespace skua::cli {
 
-Progress::Progress(Clock& clock) : clock_(clock), started_(clock.now()), terminal_(isatty(2)) {}
+Progress::Progress(Clock& clock) : clock_(clock), started_(clock.now()) {}
 
 double Progress::seconds() const { return static_cast<double>(clock_.now().value - started_.value) / 1e9; }
 
 void Progress::start() {
-    if (terminal_) tasks_.spawn(show());
+    if (isatty(2)) tasks_.spawn(show());
 }
 
 Task<> Progress::stop() {
     stop_.set();
     co_await tasks_.all();
     if (shown_) std::fprintf(stderr, "\r\033[K");
-    co_return Ok{};
 }
 
 Task<> Progress::during(Task<> work) {
     start();
     co_await std::move(work);
-    co_return co_await stop();
+    co_await stop();
 }
 
 Task<> Progress::show() {
@@ -38,7 +37,6 @@ Task<> Progress::show() {
         shown_ = true;
         line();
     }
-    co_return Ok{};
 }
 
 void Progress::line() const {

@@ -37,14 +37,14 @@ Task<Result<>> writeFold(Client& client, FileReader& file, const Ranges& ranges,
     for (std::size_t next = 0; next < puts.size();) {
         shard::FoldContent fold{file.attributes().inode, id.reservation(), file.content(), file.generation(), {}};
         while (next < puts.size() && fold.spans.size() < shard::kMostSpansPerEdit) fold.spans.push_back(puts[next++]);
-        CO_TRY_OK(co_await client.metadata.fold(std::move(fold)));
+        CO_TRY_OK(co_await client.metadata.contents.fold(std::move(fold)));
     }
     co_return Ok{};
 }
 
 // `offsets` are in order.
 Task<Result<>> foldWindows(Client& client, InodeId inode, Policy policy, std::vector<u64> offsets) {
-    CO_TRY(auto opened, co_await client.metadata.open(inode));
+    CO_TRY(auto opened, co_await client.metadata.contents.open(inode));
     FileReader file(client, std::move(opened));
     file.setReadAhead(0);
     file.setSpansAtOnce(kSpansAroundAWindow);
@@ -59,9 +59,9 @@ Task<Result<>> foldWindows(Client& client, InodeId inode, Policy policy, std::ve
     }
     const FullSpan span(policy);
     CO_TRY_OK(co_await client.claims.admit(ranges.bytes(), span));
-    CO_TRY(const NewId id, co_await client.metadata.reservations().take(inode.shard()));
+    CO_TRY(const NewId id, co_await client.metadata.reservations.take(inode.shard()));
     auto done = co_await writeFold(client, file, ranges, policy, id);
-    if (done.code() == Code::Expired) client.metadata.reservations().drop(inode.shard(), id.reservation());
+    if (done.code() == Code::Expired) client.metadata.reservations.drop(inode.shard(), id.reservation());
     if (done) client.committed(id);
     else co_await client.giveUp(id);
     co_return done;
@@ -77,7 +77,7 @@ void Folds::edited(const shard::EditContent::Reply& reply, const Policy& policy)
     const InodeId inode = reply.attributes.inode;
     const bool crowded = reply.fullest_window >= kCrowdedWindow || reply.patched_pages >= kCrowdedFile;
     const bool wanted = crowded || (reply.patched_pages > kPagesThatMayStay && files_.size() < kMostFilesToFold);
-    if (stopping_ || (!wanted && !files_.contains(inode))) return;
+    if (stopping() || (!wanted && !files_.contains(inode))) return;
     File& file = files_[inode];
     file.policy = policy;
     file.idle_at = {client_.clock.now().value + kIdleAfter};
@@ -90,20 +90,14 @@ void Folds::edited(const shard::EditContent::Reply& reply, const Policy& policy)
 Task<> Folds::makeRoom(InodeId inode, Policy policy) {
     File file{.policy = std::move(policy), .idle_at = {}, .not_before = {}, .failures = 1}; // other folds may be under way
     (void)co_await foldSome(inode, file, false);
-    co_return Ok{};
-}
-
-void Folds::stop() {
-    stopping_ = true;
-    work_.set();
 }
 
 Task<Result<>> Folds::listWindows(InodeId inode, File& file, bool idle) {
     file.pages = 0;
-    const auto now = co_await client_.metadata.getAttr(inode);
+    const auto now = co_await client_.metadata.inodes.getAttr(inode);
     if (now.code() == Code::NotFound || (now && idle && now->nlink == 0)) co_return Ok{};
     CO_TRY_OK(now);
-    CO_TRY(auto windows, co_await client_.metadata.patched(now->content));
+    CO_TRY(auto windows, co_await client_.metadata.contents.patched(now->content));
     file.pages = 0; // an edit may have set it meanwhile
     for (const shard::PatchedWindow& window : windows) file.pages += window.pages;
     // Of equal windows, the first in the file goes first.
@@ -138,7 +132,7 @@ Task<Result<bool>> Folds::foldSome(InodeId inode, File& file, bool idle) {
     if (folded.code() == Code::Conflict && offsets.size() > 1)
         for (const u64 offset : offsets) {
             folded = co_await foldWindow(client_, inode, file.policy, offset);
-            if (!folded || stopping_) break;
+            if (!folded || stopping()) break;
         }
     if (!folded) file.windows.clear();
     CO_TRY_OK(folded);
@@ -148,9 +142,9 @@ Task<Result<bool>> Folds::foldSome(InodeId inode, File& file, bool idle) {
 
 // Files take turns, so that a large one does not hold up the others.
 Task<> Folds::run() {
-    while (!stopping_ && !files_.empty()) {
+    while (!stopping() && !files_.empty()) {
         bool worked = false;
-        for (auto at = files_.begin(); at != files_.end() && !stopping_;) {
+        for (auto at = files_.begin(); at != files_.end() && !stopping();) {
             const InodeId inode = at->first;
             File& file = at++->second;
             const Monotonic now = client_.clock.now();
@@ -170,7 +164,6 @@ Task<> Folds::run() {
         (void)co_await waiting;
     }
     running_ = false;
-    co_return Ok{};
 }
 
 } // namespace skua::client

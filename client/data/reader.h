@@ -1,6 +1,6 @@
-// FileReader: the bytes of one content, as it was opened (docs/architecture.md, "How a file is read").
+// FileReader: the bytes of one content, as it was opened (docs/internals/architecture.md, "How a file is read").
 //
-//   CO_TRY(auto reply, co_await client.metadata.open(inode));
+//   CO_TRY(auto reply, co_await client.metadata.contents.open(inode));
 //   FileReader reader(client, std::move(reply));
 //   CO_TRY(u64 n, co_await reader.read(offset, into));         short only at the end of the file
 //
@@ -29,7 +29,6 @@ namespace skua::client {
 class FileReader {
 public:
     FileReader(Client& client, shard::Open::Reply opened);
-    ~FileReader();
     FileReader(const FileReader&) = delete;
 
     const Attributes& attributes() const { return attributes_; }
@@ -70,7 +69,6 @@ private:
     void startChunk(std::shared_ptr<Chunk> chunk, Monotonic until);
     static Task<> runChunk(std::shared_ptr<Chunk> chunk);
     void readAhead(u64 from, u64 to);
-    void forget(u64 before);
 
     Client& client_;
     Attributes attributes_;

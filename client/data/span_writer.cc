@@ -14,12 +14,11 @@ constexpr u64 kFilledAtOnce = 1u << 20; // then other tasks run
 
 // Takes the receipts as soon as the span is done, so that its owner can let go of the bytes. An error waits for the SpanQueue.
 Task<> takeReceipts(NewSpanPtr span) {
-    if (!span || !span->writer || span->filling() || !span->writer->done()) co_return Ok{};
+    if (!span || !span->writer || span->filling() || !span->writer->done()) co_return;
     auto made = co_await span->writer->finish(); // does not wait
-    if (!made) co_return Ok{};
+    if (!made) co_return;
     span->made = std::move(*made);
     span->writer.reset();
-    co_return Ok{};
 }
 
 } // namespace
@@ -49,11 +48,7 @@ std::size_t SpanWriter::fill(std::span<const u8> bytes, const Buffer& owner) {
     return taken;
 }
 
-u32 SpanWriter::read(const StripeRead& from, u64 at) {
-    const u32 before = job_->filled;
-    if (!job_->client.coder || !job_->chosen || !job_->read(from, at)) return 0;
-    return job_->filled - before;
-}
+u32 SpanWriter::read(const StripeRead& from, u64 at) { return job_->read(from, at); }
 
 Task<> SpanWriter::sealed() {
     std::shared_ptr<SpanJob> job = job_;
@@ -61,7 +56,6 @@ Task<> SpanWriter::sealed() {
         auto waiting = job->changed.wait();
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 void SpanWriter::complete() {

@@ -17,9 +17,6 @@ constexpr u32 kRenewals = 100;            // each takes an hour in which the sha
 FileWriter::FileWriter(Client& client, Policy policy, ShardId shard)
     : client_(client), policy_(std::move(policy)), shard_(shard) {}
 
-FileWriter::FileWriter(Client& client, Policy policy, NewId id)
-    : client_(client), policy_(std::move(policy)), shard_(id.from->shard), id_(std::move(id)), begun_(true) {}
-
 FileWriter::FileWriter(Client& client, Policy policy, Part part)
     : client_(client), policy_(std::move(policy)), shard_(part.content.shard()), part_(part), streaming_(true) {}
 
@@ -38,9 +35,8 @@ u32 inlineMost(const Policy& policy) { return policy.inline_most == 0 ? 0 : std:
 
 Task<Result<>> FileWriter::begin() {
     if (failed_.code != Code::Ok) co_return failed_;
-    if (begun_) co_return Ok{};
-    CO_TRY(id_, co_await client_.metadata.reservations().take(shard_));
-    begun_ = true;
+    if (id_.from) co_return Ok{};
+    CO_TRY(id_, co_await client_.metadata.reservations.take(shard_));
     co_return Ok{};
 }
 
@@ -123,7 +119,7 @@ Task<Result<>> FileWriter::checkSpace() {
     const FullSpan span(policy_);
     CO_TRY_OK(co_await client_.spaceWait.admit(more, span));
     if (policy_.quota_root.none()) co_return Ok{};
-    CO_TRY(shard::Quota quota, co_await client_.metadata.quotas().get(policy_.quota_root));
+    CO_TRY(shard::Quota quota, co_await client_.metadata.quotas.get(policy_.quota_root));
     quota.used = {};
     co_return shard::checkQuota(quota, {inSpans_, 0});
 }
@@ -151,19 +147,18 @@ Task<Result<bool>> FileWriter::renew() {
     auto drained = co_await queue().drain();
     if (!drained) co_return fail(drained.error());
     queue_.reset();
-    std::vector<SpanRecord> before = std::move(given_);
+    std::vector<SpanRecord> before = std::exchange(given_, {});
     for (const NewSpanPtr& p : parts_) before.push_back(std::move(p->made->span));
-    given_.clear();
     parts_.clear();
     staged_ = 0;
     const NewId old = id_;
-    client_.metadata.reservations().drop(shard_, old.reservation());
-    CO_TRY(id_, co_await client_.metadata.reservations().take(shard_));
+    client_.metadata.reservations.drop(shard_, old.reservation());
+    CO_TRY(id_, co_await client_.metadata.reservations.take(shard_));
     if (before.empty()) co_return true;
     log::warn("written anew: the reservation of what was written has ended content={} spans={}", old.content().value,
               before.size());
     const Generation none;
-    CO_TRY(const auto key, co_await client_.metadata.spans(old.content(), none, 0, 0)); // no span: the key alone
+    CO_TRY(const auto key, co_await client_.metadata.contents.spans(old.content(), none, 0, 0)); // no span: the key alone
     for (SpanRecord& span : before) {
         if (span.geometry.hole()) {
             parts_.push_back(NewSpan::hole(span.offset, span.end()));
@@ -179,15 +174,13 @@ Task<Result<bool>> FileWriter::renew() {
 // Stages finished spans from the front until at most `keep` are left.
 Task<Result<>> FileWriter::stage(std::size_t keep) {
     while (!part_ && parts_.size() > keep) {
-        shard::StageSpans request;
-        request.reservation = id_.reservation();
-        request.content = id_.content();
+        shard::StageSpans request{id_.reservation(), id_.content(), {}};
         while (request.spans.size() < kMaxSpansPerCommit && request.spans.size() < parts_.size() &&
                parts_[request.spans.size()]->made)
             request.spans.push_back(*parts_[request.spans.size()]->made);
         if (request.spans.empty()) break;
         const std::size_t n = request.spans.size();
-        auto told = co_await client_.metadata.stageSpans(std::move(request));
+        auto told = co_await client_.metadata.contents.stageSpans(std::move(request));
         if (told.code() == Code::Expired) {
             CO_TRY(const bool again, co_await renew());
             if (again) continue;
@@ -217,7 +210,7 @@ Task<Result<>> FileWriter::skip(u64 bytes) {
 }
 
 Task<> FileWriter::giveUp() {
-    if (!begun_) co_return Ok{};
+    if (!id_.from) co_return;
     if (current_) current_->cancel();
     // What is under way has its receipts soon, or ends by itself and is given back then.
     const u64 until = client_.clock.now().value + kGiveUpFor;
@@ -225,7 +218,6 @@ Task<> FileWriter::giveUp() {
     queue_.reset();
     parts_.clear();
     (void)co_await client_.giveUp(id_);
-    co_return Ok{};
 }
 
 Task<Result<shard::NewContent>> FileWriter::finish() {
@@ -234,8 +226,7 @@ Task<Result<shard::NewContent>> FileWriter::finish() {
     content.size = size_;
     content.content = id_.content();
     if (!streaming_) {
-        content.inline_bytes.emplace();
-        content.inline_bytes->value = head_;
+        content.inline_bytes = Bytes{head_};
         co_return content;
     }
     closeSpan();

@@ -1,4 +1,4 @@
-// FileWriter: bytes become erasure-coded, durable blocks (docs/architecture.md, "How a file is written").
+// FileWriter: bytes become erasure-coded, durable blocks (docs/internals/architecture.md, "How a file is written").
 //
 //   FileWriter writer(client, policy, dir.shard());
 //   CO_TRY_OK(co_await writer.append(bytes));  ...  writer.skip(n) for holes
@@ -29,8 +29,6 @@ class FileWriter {
 public:
     // The content will live in `shard`: that of the directory (new file) or of the inode (SetContent).
     FileWriter(Client& client, Policy policy, ShardId shard);
-    // Under an id that was taken before, whose content is not used yet.
-    FileWriter(Client& client, Policy policy, NewId id);
     // For a part of a content that exists, from `offset` on. It keeps nothing inline, stages nothing, and cannot renew().
     struct Part {
         ContentId content;
@@ -65,7 +63,7 @@ private:
     Task<Result<>> begin();
     Task<Result<>> put(std::span<const u8> bytes);
     Task<Result<>> checkSpace();
-    Task<Result<>> openSpan(u64 length_known = 0);
+    Task<Result<>> openSpan(u64 length_known);
     Task<Result<>> stage(std::size_t keep);
     Task<Result<>> beginStreaming();
     Error fail(const Error& error) { return failed_ = error; } // every later call repeats it
@@ -78,7 +76,7 @@ private:
     NewId id_;
     std::optional<Part> part_;
     u64 expected_ = 0;
-    bool begun_ = false, streaming_ = false;
+    bool streaming_ = false;
     std::string head_;                          // while it may still be inline
     u64 size_ = 0, inSpans_ = 0, admitted_ = 0; // inSpans_: without holes; admitted_: of those, checked against claims and quota
     std::optional<SpanQueue> queue_;            // under id_

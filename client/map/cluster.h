@@ -17,9 +17,9 @@
 #include <vector>
 #include "core/async/clock.h"
 #include "core/async/sync.h"
+#include "core/cluster/map_client.h"
 #include "core/net/group_caller.h"
 #include "core/net/transport.h"
-#include "registry/map_client.h"
 
 namespace skua::client {
 
@@ -33,12 +33,12 @@ struct Service {
     registry::DiskState state{};
     bool up = true; // the registry heard of it lately; true where there is no hint
     u64 capacity = 0, free = 0, used = 0;
+    bool lost() const { return state == registry::DiskState::kDead || state == registry::DiskState::kRemoved; }
 };
 
 class Cluster final : public net::GroupDirectory {
 public:
     Cluster(Clock& clock, net::Transport& transport, std::vector<std::string> registry, Random random);
-    ~Cluster() override = default;
 
     void start();
     void stop();      // ends the tasks soon
@@ -102,13 +102,12 @@ private:
     net::GroupCaller caller_, poller_;
     registry::MapClient maps_{clock_};
     registry::ClusterMap map_;
-    std::map<u32, net::Address> addresses_; // by server
     std::map<u32, std::vector<net::Address>> groups_;
     std::map<u32, Service> services_;
     std::map<u32, registry::ServerHint> serverHints_;
     BlockServiceId lastDisk_; // the highest that a map had
     u64 edition_ = 0;
-    bool stopping_ = false, started_ = false;
+    bool started_ = false;
     bool moved_ = false;     // registry_ is newer than the map
     Monotonic used_, asked_; // services() last called; hints last heard
     Event arrived_, wake_, stop_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <set>
+#include "core/base/backoff.h"
 #include "core/base/log.h"
 
 namespace skua::client {
@@ -36,20 +37,15 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
     const bool read = !body.empty() && static_cast<u8>(body[0]) == blocks::ReadBlock::kTag;
     u64 end = clock_.now().value + limit_ns;
     bool busy = false;
-    u64 pause = 4 * kMillisecond;
+    Backoff pauses(4 * kMillisecond, 200 * kMillisecond);
     for (;;) {
         const Service* service = cluster_.service(id);
         if (!service || service->address.text.empty())
             co_return Error(Code::Unavailable, "block service " + std::to_string(id.value) + " is not in the map");
         const net::Address to = service->address;
-        net::Message message;
-        message.kind = net::Kind::kBlocks;
-        message.body = body;
-        message.level = level;
-        message.payload = payload;
+        net::Message message{net::Kind::kBlocks, body, payload, level};
         const Monotonic sent = clock_.now();
         if (sent.value >= end) co_return Error(Code::Busy, "block service " + std::to_string(id.value) + " stayed too busy");
-        stats.calls++;
         Task<Result<net::Message>> asking = transfer ? transfers_.call(*transfer, to, std::move(message), limit_ns)
                                                      : transport_.call(to, std::move(message), end - sent.value);
         auto answer = co_await std::move(asking);
@@ -67,9 +63,9 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
         if (code == Code::Busy) {
             if (transfer && !std::exchange(busy, true))
                 end = clock_.now().value + limit_ns; // it may have waited long for its turn
+            const u64 pause = pauses.next();
             Sleep nap(clock_, pause / 2 + random_.below(pause));
             co_await nap;
-            pause = std::min(pause * 2, 200 * kMillisecond);
             continue;
         }
         answered(id);
@@ -77,6 +73,10 @@ Task<Result<net::Message>> Services::call(BlockServiceId id, std::string body, u
         if (code == Code::Stale) cluster_.suspectMap();
         co_return answer;
     }
+}
+
+Task<Result<Services::Answer<blocks::Info>>> Services::askInfo(BlockServiceId service, u64 limit_ns) {
+    return ask(service, blocks::Info{service}, Buffer(), limit_ns);
 }
 
 Task<bool> Services::renewKey(BlockId block, bool for_reading) {
@@ -104,8 +104,7 @@ void Services::failed(BlockServiceId service, Monotonic since, bool refused_conn
     }
     h.failed = clock_.now();
     h.refuses = refused_connection;
-    const u64 pause = std::min(kProbeFirst << std::min(h.failures, 5u), kProbeMost);
-    h.failures++;
+    const u64 pause = Backoff(kProbeFirst, kProbeMost).after(h.failures++);
     h.probe_at = Monotonic{clock_.now().value + pause};
     candidatesEdition_ = ~0ull;
     if (h.failures == 1) {
@@ -131,37 +130,29 @@ Task<> Services::askForRoom(BlockServiceId service, u64 bytes) {
     const Service* known = cluster_.service(service);
     const bool refused = h.refused_until > clock_.now() && h.refused_bytes != 0;
     h.written += bytes;
-    if (!known || h.failures != 0 || transfers_.quiet(service)) co_return Ok{};
+    if (!known || h.failures != 0 || transfers_.quiet(service)) co_return;
     // A fast writer can fill a disk between two reports, so what it has written counts, too.
     const u64 last_heard = h.room_until.value == 0 ? known->free : std::min(known->free, h.room);
-    if (!refused && last_heard >= kNearlyFull + h.written) co_return Ok{};
+    if (!refused && last_heard >= kNearlyFull + h.written) co_return;
     h.written = 0;
-    blocks::Info request;
-    request.service = service;
-    const auto answer = co_await ask(service, request, Buffer(), 2 * kSecond);
-    if (!answer || answer->reply.disks.empty()) co_return Ok{};
+    const auto answer = co_await askInfo(service, 2 * kSecond);
+    if (!answer || answer->reply.disks.empty()) co_return;
     // This holds until the registry has given hints that are surely newer.
     h.room = answer->reply.disks[0].free;
     h.room_until = Monotonic{clock_.now().value + kRefusedFor};
     candidatesEdition_ = ~0ull;
-    co_return Ok{};
 }
 
 // Whether one that failed is back, asked at nobody's expense.
 Task<> Services::probe(BlockServiceId service) {
-    blocks::Info request;
-    request.service = service;
-    (void)co_await ask(service, request, Buffer(), 2 * kSecond);
+    (void)co_await askInfo(service, 2 * kSecond);
     Health& h = health_[service.value];
     h.probing = false;
     h.probed = clock_.now();
-    co_return Ok{};
 }
 
 void Services::startProbe(BlockServiceId service, Health& h) {
-    if (h.probing) return;
-    h.probing = true;
-    background_.spawn(probe(service));
+    if (!std::exchange(h.probing, true)) background_.spawn(probe(service));
 }
 
 bool Services::away(BlockServiceId service) {
@@ -171,7 +162,7 @@ bool Services::away(BlockServiceId service) {
     Health& h = health_[service.value];
     const u64 now = clock_.now().value;
     if (h.failures == 0) return false; // the registry did not hear of it: that is worth asking
-    const bool dead = s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
+    const bool dead = s->lost();
     if (now > h.failed.value + std::max(patience_.silent_ns, kFailureCountsAtLeast)) return false;
     const u64 patience = dead || h.givenUp ? 0 : h.refuses ? patience_.refused_ns : patience_.silent_ns;
     if (now - h.failing_since.value < patience) return false;
@@ -187,8 +178,7 @@ void Services::giveUp(BlockServiceId service) {
 
 bool Services::lost(BlockServiceId service) {
     const Service* s = cluster_.service(service);
-    if (!s) return cluster_.wasRemoved(service);
-    return s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
+    return s ? s->lost() : cluster_.wasRemoved(service);
 }
 
 void DiskWait::waits(const std::string& missing) {
@@ -196,20 +186,17 @@ void DiskWait::waits(const std::string& missing) {
     if (since_.value == 0) since_ = now;
     if (told_ || now.value - since_.value < kWaitSaidAfter) return;
     told_ = true;
-    services_.waitBegins(missing);
-}
-
-void Services::waitBegins(const std::string& missing) {
-    if (waits_++ > 0) return;
-    waitsSince_ = clock_.now();
+    if (services_.waits_++ > 0) return;
+    services_.waitsSince_ = services_.clock_.now();
     log::warn("waiting for disks missing=\"{}\"; who waits can be interrupted", missing);
-    if (waitingTold_) waitingTold_(missing);
+    if (services_.waitingTold_) services_.waitingTold_(missing);
 }
 
-void Services::waitEnds() {
-    if (--waits_ > 0) return;
-    log::info("nobody waits for disks any more seconds={}", (clock_.now().value - waitsSince_.value) / kSecond);
-    if (waitingTold_) waitingTold_("");
+DiskWait::~DiskWait() {
+    if (!told_ || --services_.waits_ > 0) return;
+    log::info("nobody waits for disks any more seconds={}",
+              (services_.clock_.now().value - services_.waitsSince_.value) / kSecond);
+    if (services_.waitingTold_) services_.waitingTold_("");
 }
 
 std::string Services::describe(BlockServiceId service) {
@@ -222,17 +209,13 @@ std::string Services::describe(BlockServiceId service) {
 bool Services::doubtful(BlockServiceId service) {
     const Service* s = cluster_.service(service);
     if (!s || s->address.text.empty()) return true;
-    const bool down = !s->up || s->state == registry::DiskState::kDead || s->state == registry::DiskState::kRemoved;
-    auto found = health_.find(service.value);
-    if (found != health_.end()) {
-        Health& h = found->second;
-        if (h.failures != 0) {
-            if (clock_.now().value >= h.probe_at.value) startProbe(service, h);
-            return true;
-        }
-        if (down && h.answered.value != 0 && clock_.now().value - h.answered.value < kTrustAnswer) return false;
-    }
-    return down;
+    const bool down = !s->up || s->lost();
+    const auto found = health_.find(service.value);
+    if (found == health_.end()) return down;
+    Health& h = found->second;
+    if (h.failures == 0) return down && (h.answered.value == 0 || clock_.now().value - h.answered.value >= kTrustAnswer);
+    if (clock_.now() >= h.probe_at) startProbe(service, h);
+    return true;
 }
 
 const std::vector<Candidate>& Services::candidates() {
@@ -249,29 +232,20 @@ const std::vector<Candidate>& Services::candidates() {
     };
     candidatesUntil_ = {now + (std::ranges::any_of(health_, troubled) ? kSecond : kMinute)};
     candidates_.clear();
+    std::map<std::string_view, u64> room; // by failure domain
     for (const auto& [id, s] : all) {
-        Candidate c;
-        c.service = s.id;
-        c.domain = s.domain;
-        c.free = std::max(s.free, kTriedAnyway);
-        c.disk_class = s.disk_class;
+        Candidate c{.service = s.id, .domain = s.domain, .free = std::max(s.free, kTriedAnyway), .disk_class = s.disk_class};
         c.writable = s.state == registry::DiskState::kUp && !doubtful(s.id);
+        u64 said = s.free;
         if (auto h = health_.find(id); h != health_.end()) {
             if (h->second.takesNothing(now)) c.writable = false;
             else if (h->second.refused_until.value > now) c.free = std::min(c.free, h->second.refused_bytes - 1);
+            if (h->second.room_until > cluster_.hintsHeard()) said = std::min(said, h->second.room);
         }
+        if (c.writable) room[s.domain] = std::max(room[s.domain], std::min(c.free, std::max(said, kTriedUnsaid)));
         candidates_.push_back(std::move(c));
     }
     placer_ = Placer(candidates_);
-    std::map<std::string_view, u64> room;
-    for (const Candidate& c : candidates_)
-        if (c.writable) {
-            u64 said = all.at(c.service.value).free;
-            if (const auto h = health_.find(c.service.value); h != health_.end() && h->second.room_until > cluster_.hintsHeard())
-                said = std::min(said, h->second.room);
-            said = std::max(said, kTriedUnsaid);
-            room[c.domain] = std::max(room[c.domain], std::min(c.free, said));
-        }
     roomByDomain_.clear();
     for (const auto& [domain, bytes] : room) roomByDomain_.push_back(bytes);
     std::sort(roomByDomain_.begin(), roomByDomain_.end(), std::greater<>());
@@ -299,13 +273,12 @@ u64 Services::roomIn(u32 domains) {
 Task<> Services::refreshMap(Cluster& cluster, std::shared_ptr<Event> done) {
     auto heard = co_await cluster.refresh();
     if (heard) done->set();
-    co_return Ok{};
 }
 
 Task<> Services::freshenRoom(u64 room) {
     const u64 now = clock_.now().value, age = now - cluster_.hintsHeard().value;
     const bool doubtful = age >= kRoomOld || (age >= kRoomFresh && room < kRoomSoonGone);
-    if (!doubtful || now < freshenAgain_.value) co_return Ok{};
+    if (!doubtful || now < freshenAgain_.value) co_return;
     freshenAgain_ = Monotonic{now + kRoomFresh};
     auto done = std::make_shared<Event>();
     background_.spawn(refreshMap(cluster_, done));
@@ -313,7 +286,6 @@ Task<> Services::freshenRoom(u64 room) {
     const bool heard = co_await waiting;
     // Without a registry writers go on with what they know, and need not be slow.
     if (!heard) freshenAgain_ = Monotonic{clock_.now().value + kRoomOld};
-    co_return Ok{};
 }
 
 std::vector<Candidate> Services::lastCandidates() {
@@ -411,7 +383,6 @@ void Services::reportBad(BlockServiceId service, const BlockId& block) {
     if (auto before = reported_.find(block); before != reported_.end() && now - before->second.value < kReportAgain) return;
     if (reported_.size() >= kReportedMost) reported_.clear();
     reported_[block] = clock_.now();
-    stats.bad_pages++;
     background_.spawn(report_(service, block));
 }
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include "blocks/messages.h"
-#include "core/net/address.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
+#include "core/net/sockets/address.h"
 
 namespace skua::client {
 
@@ -26,7 +26,6 @@ Task<> runCall(net::Transport& transport, net::Address to, net::Message request,
     auto answer = co_await transport.call(std::move(to), std::move(request), kLongestCall);
     call->answer.emplace(std::move(answer));
     call->answered.set();
-    co_return Ok{};
 }
 
 bool unanswered(Code code) { return code == Code::Unavailable || code == Code::OutcomeUnknown; }

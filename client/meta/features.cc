@@ -14,6 +14,15 @@ bool Features::hasLevel(u32 level) {
     return level_ >= level;
 }
 
+bool Features::lacks(Feature feature) const {
+    return ready_ < levelFor(feature) && lacksUntil_.contains(feature) && clock_.now() < lacksUntil_.at(feature);
+}
+
+void Features::refused(Feature feature) {
+    lacksUntil_[feature] = {clock_.now().value + 2 * kSecond}; // By then the cluster's level may have risen.
+    (void)has(feature);
+}
+
 // Shards reach a level a moment after the registry. One that has not would refuse a commit, or a whole batch.
 Task<bool> Features::shardsHaveLevel() {
     constexpr int kLooks = 100;
@@ -37,14 +46,13 @@ Task<> Features::askLevel(u32 wanted) {
     constexpr u32 kProbed = shard::CountUncommitted::kSince;
     const registry::GetLevels ask;
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
-    if (!levels) co_return Ok{};
+    if (!levels) co_return;
     ready_ = levels->ready;
     level_ = std::min(ready_, std::max(level_, kProbed - 1));
     if (ready_ > level_ && wanted >= kProbed) {
         const bool reached = co_await shardsHaveLevel();
         if (reached) level_ = levels->ready;
     }
-    co_return Ok{};
 }
 
 Task<bool> Features::comesSoon(Feature feature) {
@@ -52,6 +60,14 @@ Task<bool> Features::comesSoon(Feature feature) {
     const auto levels = co_await caller_.query(kRegistryGroup, ask);
     const auto ready = [feature](const registry::ServerLevel& server) { return server.format >= levelFor(feature); };
     co_return levels && (levels->listening || std::ranges::any_of(levels->servers, ready));
+}
+
+Task<bool> Features::pauseFor(Feature feature, int look) {
+    constexpr int kLooks = 100;
+    if (look >= kLooks) co_return false;
+    const bool soon = co_await comesSoon(feature);
+    if (soon) co_await sleepFor(clock_, 200 * kMillisecond);
+    co_return soon;
 }
 
 } // namespace skua::client

@@ -37,7 +37,7 @@ void Claims::release(u64 bytes, const FullSpan& span) {
 
 Task<Result<>> Claims::refresh() {
     const shard::GetClaims ask{client_.options.client};
-    const auto reply = co_await client_.metadata.caller().query(groupOf(kRoot.shard()), ask);
+    const auto reply = co_await client_.metadata.caller.query(groupOf(kRoot.shard()), ask);
     if (reply) others_ = reply->bytes;
     askAgain_ = {client_.clock.now().value + kAskForClaims};
     co_return Ok{};
@@ -45,10 +45,9 @@ Task<Result<>> Claims::refresh() {
 
 // Writers do not depend on the shard that keeps the claims.
 Task<> Claims::freshenOthers() {
-    if (client_.clock.now() < askAgain_ || othersAsked_.underWay()) co_return Ok{};
+    if (client_.clock.now() < askAgain_ || othersAsked_.underWay()) co_return;
     auto answer = othersAsked_.ask(client_.clock, client_.services.background(), kWaitForClaims, refresh());
     (void)co_await std::move(answer);
-    co_return Ok{};
 }
 
 u64 Claims::writtenLately(const FullSpan& span) {
@@ -113,7 +112,7 @@ Task<bool> Claims::takeSpare(u64 bytes, FullSpan span) {
 
 Task<Result<>> Claims::tell(u64 bytes, u64 free) {
     const shard::ClaimSpace request{bytes, free};
-    const auto reply = co_await client_.metadata.caller().mutate(groupOf(kRoot.shard()), request);
+    const auto reply = co_await client_.metadata.caller.mutate(groupOf(kRoot.shard()), request);
     if (!reply && reply.code() != Code::NotSupported) co_return reply.error();
     told_ = bytes;
     session_.confirm(client_.clock.now()); // This only times the next renewal, so it may count from the answer.
@@ -146,7 +145,6 @@ Task<> Claims::renew() {
     const u64 all = own(common());
     if (all != told_ || !session_.valid()) (void)co_await tell(all, ~0ull);
     telling_.release();
-    co_return Ok{};
 }
 
 } // namespace skua::client

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 #include "client/tree/policy.h"
+#include "client/tree/replace_content.h"
 #include "core/data/disk_class.h"
 #include "core/data/etag.h"
 #include "core/data/generation.h"
@@ -22,13 +23,11 @@ public:
     Pace(Clock& clock, bool pauses, u64& paused_ns) : clock_(clock), pauses_(pauses), pausedNs_(paused_ns), since_(clock.now()) {}
     Task<> pauseIfDue() {
         const u64 worked = clock_.now().value - since_.value;
-        if (!pauses_ || worked < kWorkNs) co_return Ok{};
+        if (!pauses_ || worked < kWorkNs) co_return;
         const u64 pause = std::min(3 * worked, kLongestPauseNs);
-        Sleep nap(clock_, pause);
-        co_await nap;
+        co_await sleepFor(clock_, pause);
         pausedNs_ += pause;
         since_ = clock_.now();
-        co_return Ok{};
     }
 
 private:
@@ -88,46 +87,20 @@ Task<Result<bool>> fits(Client& client, FileReader& reader, const Policy& policy
 
 // Ends the retention of the old copy. This is not the default, because earlier backups know only the blocks of that copy.
 Task<> forget(Client& client, InodeId inode, ContentId old) {
-    shard::PastContents ask;
-    ask.inode = inode;
-    const auto past = co_await client.metadata.caller().query(groupOf(inode.shard()), ask);
-    if (!past) co_return Ok{};
-    for (const shard::PastContent& one : past->contents)
-        if (one.content == old) (void)co_await client.metadata.purgeContent(inode, one.until);
-    co_return Ok{};
+    const auto past = co_await client.metadata.past.contentsOf(inode);
+    if (!past) co_return;
+    for (const shard::PastContent& one : *past)
+        if (one.content == old) (void)co_await client.metadata.past.purgeContent(inode, one.until);
 }
 
 // The bytes are the same, so S3's clients should keep seeing the same ETag. If this fails, they see another one.
 Task<> renewEtag(Client& client, Attributes old, ContentId anew) {
     const ClusterId cluster = client.cluster.map().cluster;
     const std::string name = kEtagXattr, state = etagState(cluster, old.content, old.generation);
-    auto value = co_await client.metadata.getXattr(old.inode, name);
-    if (!value || !value->starts_with(state)) co_return Ok{};
+    auto value = co_await client.metadata.inodes.getXattr(old.inode, name);
+    if (!value || !value->starts_with(state)) co_return;
     value->replace(0, state.size(), etagState(cluster, anew, kFirstGeneration));
-    (void)co_await client.metadata.setXattr(old.inode, name, *value, shard::XattrMode::kReplace);
-    co_return Ok{};
-}
-
-Task<Result<>> copyAnew(Client& client, FileReader& reader, FileWriter& writer, Pace& pace, InodeId dir) {
-    PacedSource source(reader, pace);
-    CO_TRY_OK(co_await appendAll(writer, source));
-    shard::SetContent set;
-    set.inode = reader.attributes().inode;
-    set.base = reader.content();
-    set.base_generation = reader.generation();
-    set.mtime = reader.attributes().mtime;
-    for (;;) {
-        CO_TRY(set.content, co_await writer.finish());
-        set.reservation = writer.reservation();
-        const auto done = co_await client.metadata.setContent(set, dir);
-        if (done) break;
-        if (done.code() != Code::Expired) co_return done.error();
-        CO_TRY(const bool again, co_await writer.renew());
-        if (!again) co_return done.error();
-    }
-    client.committed(writer.id());
-    co_await renewEtag(client, reader.attributes(), writer.content());
-    co_return Ok{};
+    (void)co_await client.metadata.inodes.setXattr(old.inode, name, *value, shard::XattrMode::kReplace);
 }
 
 struct Applying {
@@ -144,17 +117,20 @@ struct Applying {
 // True: it was written anew. Conflict, Stale: somebody has changed it meanwhile.
 Task<Result<bool>> rewrite(Applying& all, InodeId inode, InodeId dir) {
     Client& client = all.fs.client();
-    // Not policyOf(): its limit for small files is lower while a metadata disk is filling up.
-    CO_TRY(const auto set, co_await client.metadata.getPolicy(dir));
+    // Not Policies::of(): its limit for small files is lower while a metadata disk is filling up.
+    CO_TRY(const auto set, co_await client.metadata.policies.stored(dir));
     const Policy policy = geometry::inherit(set.resolved, client.cluster.defaultPolicy());
     CO_TRY(const auto reader, co_await all.fs.open(inode));
     CO_TRY(const bool fine, co_await fits(client, *reader, policy));
     if (fine) co_return false;
     if (all.options.dry) co_return true;
     FileWriter writer(client, policy, inode.shard());
-    const auto done = co_await copyAnew(client, *reader, writer, all.pace, dir);
+    PacedSource source(*reader, all.pace);
+    const shard::SetContent request{inode, {}, {}, reader->attributes().mtime, reader->content(), reader->generation()};
+    const auto done = co_await replaceContent(client, writer, source, request, dir);
     if (!done && done.code() != Code::OutcomeUnknown) co_await writer.giveUp();
     CO_TRY_OK(done);
+    co_await renewEtag(client, reader->attributes(), writer.content());
     const ContentId old = reader->content();
     if (all.options.purge) co_await forget(client, inode, old);
     co_return true;

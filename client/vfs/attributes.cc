@@ -13,19 +13,13 @@ namespace {
 constexpr u32 kBlockSize = 1u << 20; // programs read and write in such pieces
 
 // Of a name that is ours alone, or of a file whose attributes wait for its commit.
-void setHere(Vfs& vfs, const NodePtr& node, const shard::SetAttr& set) {
-    Attributes& a = node->attributes;
-    if (set.mode) a.mode = (a.mode & S_IFMT) | *set.mode;
-    if (set.uid) a.uid = *set.uid;
-    if (set.gid) a.gid = *set.gid;
-    if (set.atime_now) a.atime = vfs.now();
-    if (set.atime) a.atime = *set.atime;
-    std::optional<Wall> mtime = set.mtime;
-    if (set.mtime_now) mtime = vfs.now();
-    if (mtime) a.mtime = *mtime;
-    if (mtime && node->content) node->content->setMtime(*mtime);
-    a.ctime = vfs.now();
-    if (node->exclusive) node->deferred.add(node->id, set, a);
+void setHere(Vfs& vfs, const NodePtr& node, shard::SetAttr set) {
+    if (set.atime_now && !set.atime) set.atime = vfs.now();
+    if (set.mtime_now) set.mtime = vfs.now();
+    applyTo(node->attributes, set);
+    if (set.mtime && node->content) node->content->setMtime(*set.mtime);
+    node->attributes.ctime = vfs.now();
+    if (node->exclusive) node->deferred.add(set);
 }
 
 u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
@@ -36,15 +30,8 @@ u32 withoutPrivileges(Vfs& vfs, const Node& node, const Caller& caller) {
 }
 
 shard::SetAttr requestOf(Vfs& vfs, const AttributeChange& change, const Node& node, const Caller& caller) {
-    shard::SetAttr set;
-    set.inode = node.id;
-    if (change.mode) set.mode = *change.mode & 07777;
-    set.uid = change.uid;
-    set.gid = change.gid;
-    set.atime = change.atime;
-    set.mtime = change.mtime;
-    set.atime_now = change.atime_now;
-    set.mtime_now = change.mtime_now;
+    shard::SetAttr set = change;
+    if (set.mode) *set.mode &= 07777;
     // In the same request: the file is never another owner's with those bits.
     const u32 less = withoutPrivileges(vfs, node, caller);
     if ((set.uid || set.gid) && !set.mode && less != node.attributes.mode) set.mode = less & 07777;
@@ -94,10 +81,7 @@ Task<Result<>> applyChange(Vfs& vfs, const Call& call, NodePtr node, AttributeCh
         }
         if (!done) co_return done;
     }
-    if (!anything(change)) {
-        if (!change.size) co_return Ok{};
-        co_return co_await vfs.attributes.refresh(node);
-    }
+    if (!anything(change)) co_return co_await vfs.attributes.refresh(node);
     CO_TRY_OK(co_await vfs.attributes.set(node, set));
     if (!chown) co_return Ok{};
     co_return co_await dropPrivileges(vfs, node, call.caller()); // somebody elsewhere may just have set them
@@ -116,14 +100,13 @@ struct stat AttributeCache::statOf(const Node& node) {
     st.st_blocks = static_cast<blkcnt_t>((a.stored + 511) / 512);
     st.st_blksize = kBlockSize;
     st.st_rdev = static_cast<dev_t>(a.device);
-    st.st_mtim = client::timeOf(a.mtime);
-    st.st_ino = vfs_.client.metadata.snapshots().shownNumber(node.ino);
+    st.st_mtim = client::timeOf(node.mtime());
+    st.st_ino = vfs_.client.metadata.snapshots.shownNumber(node.ino);
     st.st_atim = client::timeOf(vfs_.accessTimes.of(node));
     st.st_ctim = client::timeOf(node.ctime());
     if (node.dirty()) {
         st.st_size = static_cast<off_t>(node.content->size());
         st.st_blocks = static_cast<blkcnt_t>((node.content->stored() + 511) / 512);
-        if (node.content->mtime()) st.st_mtim = client::timeOf(*node.content->mtime());
     }
     st.st_blocks += static_cast<blkcnt_t>((vfs_.space.promised(node) + 511) / 512);
     return st;
@@ -139,10 +122,9 @@ Task<Result<>> AttributeCache::refresh(NodePtr node) {
 
 Task<Result<>> AttributeCache::refreshNow(NodePtr node) {
     const u64 before = node->changed;
-    auto now = co_await vfs_.client.metadata.getAttr(node->id);
-    if (!now) co_return now.error();
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.getAttr(node->id));
     if (node->pending() || node->changed != before) co_return Ok{}; // ours are newer
-    heardNow(node, *now);
+    heardNow(node, now);
     co_return Ok{};
 }
 
@@ -180,7 +162,7 @@ Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
         vfs_.timedCommits.changed(node);
         co_return Ok{};
     }
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(set));
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.setAttr(set));
     heardNow(node, now);
     changedHere(node);
     const bool timed = set.mtime || set.mtime_now;
@@ -190,7 +172,7 @@ Task<Result<>> AttributeCache::set(NodePtr node, shard::SetAttr set) {
 
 u64 AttributeCache::last(InodeId inode) const {
     if (client::isAlias(inode)) return client::isFrozen(inode) ? kTrustedInSnapshots : kSecond;
-    const bool watched = vfs_.client.metadata.watches().alive(inode.shard());
+    const bool watched = vfs_.client.metadata.watches.alive(inode.shard());
     return static_cast<u64>((watched ? vfs_.options.watched_attr_timeout : vfs_.options.attr_timeout) * kSecond);
 }
 
@@ -211,7 +193,7 @@ void AttributeCache::doubt(Node& node, bool has_no_xattrs) {
 void AttributeCache::noticed(const shard::Notice& notice) {
     lastNotice_[notice.inode.shard()] = vfs_.nodes.tick();
     if (notice.kind == shard::NoticeKind::kName) return vfs_.front.nameChanged({notice.inode, notice.name}, notice.target);
-    vfs_.client.metadata.doubtPolicyOf(notice.inode);
+    vfs_.client.metadata.policies.doubt(notice.inode);
     if (const NodePtr node = vfs_.nodes.find(notice.inode)) doubt(*node, notice.kind == shard::NoticeKind::kBareInode);
 }
 
@@ -228,7 +210,6 @@ Task<Result<>> dropPrivileges(Vfs& vfs, NodePtr node, Caller caller) {
     const u32 mode = withoutPrivileges(vfs, *node, caller);
     if (mode == node->attributes.mode) co_return Ok{};
     shard::SetAttr set;
-    set.inode = node->id;
     set.mode = mode & 07777;
     CO_TRY_OK(co_await vfs.attributes.set(node, set));
     vfs.front.attributesChanged(*node);

@@ -37,7 +37,7 @@ public:
     // `dir` has one name more or less since `when`, by one operation of its shard: it knows nothing newer of the times.
     void newIn(InodeId dir, Wall when);
     void heardNow(const NodePtr& node, const Attributes& attributes);
-    // With the node's lock: changes them here, if they go with its commit, else at the servers.
+    // With the node's lock: changes them here, if they go with its commit, else at the servers. It sets `set.inode`.
     Task<Result<>> set(NodePtr node, shard::SetAttr set);
     void noticed(const shard::Notice& notice);
     void missed(ShardId shard);
@@ -51,11 +51,8 @@ private:
 };
 
 // A change of nothing only removes the setuid and setgid bits, as chown(-1, -1) does.
-struct AttributeChange {
-    std::optional<u32> mode, uid, gid;
+struct AttributeChange : shard::SetAttr { // The caller sets only the mode, the owner, atime and mtime.
     std::optional<u64> size;
-    std::optional<Wall> atime, mtime;
-    bool atime_now = false, mtime_now = false;
 };
 // `file` is File::number(), or 0 for a call by path. A size that is set by path is committed at once, because no close follows.
 Task<Result<>> changeAttributes(Vfs& vfs, Call& call, NodePtr node, AttributeChange change, u64 file = 0);

@@ -23,9 +23,8 @@ Task<Result<NodePtr>> createExclusively(Vfs& vfs, NodePtr dir, std::string name,
     co_return node;
 }
 
-// The file is as it is now; `keep`: the front end has cached just that.
+// The file is as it is now. `keep` stays true if the front end has cached just that.
 Task<Result<>> openNow(Vfs& vfs, Call& call, NodePtr node, int flags, bool& keep) {
-    keep = true;
     const std::shared_ptr<Content> content = node->content;
     if (flags & O_TRUNC) { // also one that is opened for reading, as Linux does everywhere
         CO_TRY_OK(co_await checkNames(vfs, call, node));
@@ -124,7 +123,7 @@ Task<Result<>> writeNode(Vfs& vfs, const Call& call, NodePtr node, LockUser user
     node->writes.begin(what.continues);
     vfs.timedCommits.changed(node, what.append);
     locked.unlock();
-    (void)co_await vfs.commits.pour(node);
+    (void)co_await vfs.commits.writeBehind(node);
     if (what.continues) node->writes.end(vfs.clock.now().value);
     if (what.sync) done = co_await syncNode(vfs, call, node);
     co_return done;
@@ -172,7 +171,6 @@ Task<> publishLater(Vfs& vfs, NodePtr node, Closes::Turn close) {
         if (!node->dir.none()) vfs.nodes.of(vfs.nodes.inoOf(node->dir))->errors.lose(done.error());
     }
     vfs.closes.end(close.number);
-    co_return Ok{};
 }
 
 Task<Result<>> flushNode(Vfs& vfs, const Call& call, NodePtr node, bool commit, bool writes) {
@@ -199,7 +197,7 @@ Task<> releaseNode(Vfs& vfs, NodePtr node, bool writes, bool drop, u64 number, p
             vfs.names.drop(node);
         }
     }
-    co_return co_await vfs.commits.closed(node, writes);
+    co_await vfs.commits.closed(node, writes);
 }
 
 Task<> abandonNode(Vfs& vfs, NodePtr node, bool made_here, bool commit) {
@@ -207,7 +205,7 @@ Task<> abandonNode(Vfs& vfs, NodePtr node, bool made_here, bool commit) {
         Locked locked = co_await lock(node);
         if (node->pending() && node->uses.handles() == 1) vfs.names.drop(node); // unless somebody has opened it meanwhile
     }
-    co_return co_await vfs.commits.closed(node, commit);
+    co_await vfs.commits.closed(node, commit);
 }
 
 template <class T = Ok>
@@ -333,7 +331,7 @@ Task<Result<>> File::sync(const Call& call) { return syncNode(vfs_, call, opened
 bool File::needsFlush() const {
     const Node& node = *opened();
     // In a leased directory, O_EXCL has not waited for the shard.
-    const bool decided = node.exclusive && !vfs_.options.async_close && !vfs_.client.metadata.leases().settled(node.id.shard());
+    const bool decided = node.exclusive && !vfs_.options.async_close && !vfs_.client.metadata.leases.settled(node.id.shard());
     return writes() && (decided || node.pending() || node.content->dirty() || node.deferred.any());
 }
 

@@ -10,7 +10,12 @@ void Sleep::await_suspend(std::coroutine_handle<> h) noexcept {
 Task<> sleepFor(Clock& clock, u64 ns) {
     Sleep nap(clock, ns);
     co_await nap;
-    co_return Ok{};
+}
+
+u64 readClock(clockid_t which) {
+    timespec t;
+    clock_gettime(which, &t);
+    return static_cast<u64>(t.tv_sec) * kSecond + static_cast<u64>(t.tv_nsec);
 }
 
 } // namespace skua

@@ -1,7 +1,7 @@
 // What an SQE's user_data points at, and who else may live on a ring.
 //
 // Every CQE of a Ring whose user_data is not null is handed to the Completion there, on the ring's
-// thread. A Guest fills SQEs of its own (Ring::raw()) with its own Completions; FUSE's queues do.
+// thread. A Guest fills SQEs of its own (Ring::freeEntry()) with its own Completions; FUSE's queues do.
 #pragma once
 
 #include "core/base/types.h"
@@ -14,6 +14,14 @@ struct Completion {
 
 protected:
     ~Completion() = default;
+};
+
+// Hands the result to a member function.
+template <class Owner, void (Owner::*Member)(int)>
+struct MemberCompletion final : Completion {
+    explicit MemberCompletion(Owner& o) : owner(o) {}
+    void complete(int result) override { (owner.*Member)(result); }
+    Owner& owner;
 };
 
 struct Guest {

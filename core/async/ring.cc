@@ -7,7 +7,6 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 #include "core/async/poller.h"
 #include "core/base/log.h"
 
@@ -20,12 +19,6 @@ constexpr u64 kWindowNs = 4 * kMillisecond;
 constexpr unsigned kBusyTurns = 16;     // of a window: only then is spinning tried
 constexpr unsigned kTryAgainAfter = 64; // waits without spinning, then one more try
 
-u64 readClock(clockid_t which) {
-    timespec t;
-    clock_gettime(which, &t);
-    return static_cast<u64>(t.tv_sec) * kSecond + static_cast<u64>(t.tv_nsec);
-}
-
 __kernel_timespec toTimespec(u64 ns) {
     return {.tv_sec = static_cast<long long>(ns / kSecond), .tv_nsec = static_cast<long long>(ns % kSecond)};
 }
@@ -37,22 +30,13 @@ void relax() {
 }
 
 // liburing sets every field of an entry up to 2.5; later it leaves those alone that an operation does not use.
-io_uring_sqe blankEntry() {
+template <class Prepare, class... Arguments>
+io_uring_sqe entryOf(Prepare prepare, Arguments... arguments) {
     io_uring_sqe e;
     std::memset(static_cast<void*>(&e), 0, sizeof e);
+    prepare(&e, arguments...);
     return e;
 }
-
-// A coroutine that nobody holds: its frame goes when it ends.
-struct Detached {
-    struct promise_type {
-        Detached get_return_object() { return {}; }
-        std::suspend_never initial_suspend() noexcept { return {}; }
-        std::suspend_never final_suspend() noexcept { return {}; }
-        void return_void() {}
-        void unhandled_exception() { std::terminate(); }
-    };
-};
 
 Detached runRoot(Task<> task, std::size_t& roots) {
     roots++;
@@ -105,19 +89,6 @@ void Operation::await_suspend(std::coroutine_handle<> h) noexcept {
     io_uring_sqe_set_data(e, nullptr);
 }
 
-void DurableWrite::await_suspend(std::coroutine_handle<> h) noexcept {
-    waiter_ = h;
-    left_ = 2;
-    write_.whole = sync_.whole = this;
-    io_uring_sqe* e = ring_.entry(2);
-    io_uring_prep_write(e, fd_, from_, static_cast<unsigned>(size_), at_);
-    e->flags |= IOSQE_IO_LINK; // a write that fails or is short cancels the sync
-    io_uring_sqe_set_data(e, static_cast<Completion*>(&write_));
-    e = ring_.entry();
-    io_uring_prep_fsync(e, fd_, IORING_FSYNC_DATASYNC);
-    io_uring_sqe_set_data(e, static_cast<Completion*>(&sync_));
-}
-
 Ring::Ring(RingOptions options) : options_(options) {}
 
 Result<std::unique_ptr<Ring>> Ring::make(RingOptions options) {
@@ -166,73 +137,41 @@ Ring::~Ring() {
 // --- operations -------------------------------------------------------------------------------------
 
 Operation Ring::accept(int fd, sockaddr* from, socklen_t* size, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_accept(&e, fd, from, size, SOCK_CLOEXEC);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_accept, fd, from, size, SOCK_CLOEXEC));
 }
 Operation Ring::connect(int fd, const sockaddr* to, socklen_t size, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_connect(&e, fd, to, size);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_connect, fd, to, size));
 }
 Operation Ring::recv(int fd, void* into, std::size_t size, int flags, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_recv(&e, fd, into, size, flags);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_recv, fd, into, size, flags));
 }
 Operation Ring::send(int fd, const void* from, std::size_t size, int flags, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_send(&e, fd, from, size, flags | MSG_NOSIGNAL);
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_send, fd, from, size, flags | MSG_NOSIGNAL));
 }
 Operation Ring::sendmsg(int fd, const msghdr* message, int flags, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_sendmsg(&e, fd, message, static_cast<unsigned>(flags | MSG_NOSIGNAL));
-    return Operation(*this, limit_ns, e);
+    return Operation(*this, limit_ns, entryOf(io_uring_prep_sendmsg, fd, message, static_cast<unsigned>(flags | MSG_NOSIGNAL)));
 }
-Operation Ring::read(int fd, void* into, std::size_t size, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_read(&e, fd, into, static_cast<unsigned>(size), at);
-    return Operation(*this, limit_ns, e);
+Operation Ring::read(int fd, void* into, std::size_t size, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_read, fd, into, static_cast<unsigned>(size), at));
 }
-Operation Ring::write(int fd, const void* from, std::size_t size, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_write(&e, fd, from, static_cast<unsigned>(size), at);
-    return Operation(*this, limit_ns, e);
+Operation Ring::write(int fd, const void* from, std::size_t size, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_write, fd, from, static_cast<unsigned>(size), at));
 }
-Operation Ring::readv(int fd, std::span<const iovec> into, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_readv(&e, fd, into.data(), static_cast<unsigned>(into.size()), at);
-    return Operation(*this, limit_ns, e);
+Operation Ring::readv(int fd, std::span<const iovec> into, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_readv, fd, into.data(), static_cast<unsigned>(into.size()), at));
 }
 Operation Ring::writeThrough(int fd, const void* from, std::size_t size, u64 at) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_write(&e, fd, from, static_cast<unsigned>(size), at);
+    io_uring_sqe e = entryOf(io_uring_prep_write, fd, from, static_cast<unsigned>(size), at);
     e.rw_flags = RWF_DSYNC;
     return Operation(*this, 0, e);
 }
-Operation Ring::writev(int fd, std::span<const iovec> from, u64 at, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_writev(&e, fd, from.data(), static_cast<unsigned>(from.size()), at);
-    return Operation(*this, limit_ns, e);
+Operation Ring::writev(int fd, std::span<const iovec> from, u64 at) {
+    return Operation(*this, 0, entryOf(io_uring_prep_writev, fd, from.data(), static_cast<unsigned>(from.size()), at));
 }
-Operation Ring::sync(int fd, bool data_only) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_fsync(&e, fd, data_only ? IORING_FSYNC_DATASYNC : 0);
-    return Operation(*this, 0, e);
-}
-DurableWrite Ring::writeAndSync(int fd, const void* from, std::size_t size, u64 at) {
-    return DurableWrite(*this, fd, from, size, at);
-}
+Operation Ring::sync(int fd) { return Operation(*this, 0, entryOf(io_uring_prep_fsync, fd, IORING_FSYNC_DATASYNC)); }
 Operation Ring::poll(int fd, short events, u64 limit_ns) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_poll_add(&e, fd, static_cast<unsigned>(static_cast<unsigned short>(events)));
-    return Operation(*this, limit_ns, e);
-}
-Operation Ring::cancel(int fd) {
-    io_uring_sqe e = blankEntry();
-    io_uring_prep_cancel_fd(&e, fd, IORING_ASYNC_CANCEL_ALL);
-    return Operation(*this, 0, e);
+    return Operation(*this, limit_ns,
+                     entryOf(io_uring_prep_poll_add, fd, static_cast<unsigned>(static_cast<unsigned short>(events))));
 }
 void Ring::cancelNow(int fd) {
     io_uring_sqe* e = entry();
@@ -279,25 +218,20 @@ void Ring::runUntil(const bool& done) {
 }
 
 void Ring::turn() {
-    stats_.turns++;
     fireTimers();
     submit(ReadyQueue::empty());
-    if (const unsigned n = reap()) {
-        stats_.completions += n;
-        if (options_.spin_ns) noteWork();
-    }
+    if (reap() > 0 && options_.spin_ns) noteWork();
 }
 
 // Who hears a heartbeat now and then must not spin after it: the answer's own completion would always pay for that.
 void Ring::noteWork() {
     lastWork_ = now().value;
     if (lastWork_ >= window_ + kWindowNs) {
-        busyBefore_ = busy_ && lastWork_ < window_ + 2 * kWindowNs;
+        busyBefore_ = inWindow_ >= kBusyTurns && lastWork_ < window_ + 2 * kWindowNs;
         window_ = lastWork_;
         inWindow_ = 0;
-        busy_ = false;
     }
-    busy_ = ++inWindow_ >= kBusyTurns;
+    inWindow_++;
 }
 
 void Ring::submit(bool wait) {
@@ -311,21 +245,16 @@ void Ring::submit(bool wait) {
     }
     if (!soon_.empty() || !ReadyQueue::empty()) wait = false;
 
-    if (poller_) {
-        const u64 until = !wait ? 0 : timers_.empty() ? Poller::kNever : at(**timers_.begin()).value;
-        stats_.sleeps += poller_->run(until);
-        return;
-    }
+    if (poller_) return poller_->run(!wait ? 0 : timers_.empty() ? Poller::kNever : at(**timers_.begin()).value);
     const bool kernel_has_work = io_uring_smp_load_acquire(ring_.sq.kflags) & (IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW);
     if (!wait || io_uring_cq_ready(&ring_) > 0) {
         if (io_uring_sq_ready(&ring_) > 0) (void)io_uring_submit_and_get_events(&ring_);
         else if (kernel_has_work) io_uring_get_events(&ring_);
         return;
     }
-    u64 deadline = 0;
-    if (!timers_.empty()) deadline = at(**timers_.begin()).value;
+    const u64 deadline = timers_.empty() ? 0 : at(**timers_.begin()).value;
     if (options_.spin_ns) {
-        if (!busy_ && !busyBefore_) untried_ = 0;
+        if (inWindow_ < kBusyTurns && !busyBefore_) untried_ = 0;
         else if (faith_ > 0 || ++untried_ >= kTryAgainAfter) {
             untried_ = 0;
             if (io_uring_sq_ready(&ring_) > 0) (void)io_uring_submit_and_get_events(&ring_);
@@ -334,7 +263,6 @@ void Ring::submit(bool wait) {
             if (spin(until)) return;
         }
     }
-    stats_.sleeps++;
     io_uring_cqe* first = nullptr;
     __kernel_timespec limit{};
     if (deadline) {
@@ -347,12 +275,10 @@ void Ring::submit(bool wait) {
 
 // True: something has completed.
 bool Ring::spin(u64 until) {
-    stats_.spins++;
     do {
         if (io_uring_cq_ready(&ring_) == 0 && (io_uring_smp_load_acquire(ring_.sq.kflags) & IORING_SQ_TASKRUN))
             io_uring_get_events(&ring_);
         if (io_uring_cq_ready(&ring_) > 0) {
-            stats_.spins_paid++;
             faith_ = std::min(faith_ + 2, kMaxFaith);
             return true;
         }
@@ -389,29 +315,24 @@ void Ring::fireTimers() {
 
 void Ring::listen() {
     io_uring_sqe* e = entry();
-    io_uring_prep_read(e, bellFd_, &bell_.count, sizeof bell_.count, 0);
+    io_uring_prep_read(e, bellFd_, &bellCount_, sizeof bellCount_, 0);
     io_uring_sqe_set_data(e, static_cast<Completion*>(&bell_));
 }
 
 void Ring::post(std::function<void()> f) {
-    bool first;
-    {
-        std::lock_guard hold(lock_);
-        first = posted_.empty();
-        posted_.push_back(std::move(f));
-    }
-    const u64 one = 1;
-    if (first) CHECK(::write(bellFd_, &one, sizeof one) == sizeof one);
+    std::unique_lock hold(lock_);
+    const bool first = posted_.empty();
+    posted_.push_back(std::move(f));
+    hold.unlock();
+    if (first) CHECK(::eventfd_write(bellFd_, 1) == 0);
 }
 
-void Ring::takePosted() {
+void Ring::takePosted(int) {
     listen();
-    std::vector<std::function<void()>> all;
-    {
-        std::lock_guard hold(lock_);
-        all.swap(posted_);
-    }
-    for (auto& f : all) f();
+    std::unique_lock hold(lock_);
+    const auto all = std::exchange(posted_, {});
+    hold.unlock();
+    for (const auto& f : all) f();
 }
 
 } // namespace skua

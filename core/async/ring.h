@@ -56,18 +56,16 @@ public:
     Operation send(int fd, const void* from, std::size_t size, int flags = 0, u64 limit_ns = 0);
     Operation sendmsg(int fd, const msghdr* message, int flags = 0, u64 limit_ns = 0);
     // --- files: the int is bytes, perhaps fewer than asked -----------------------------------------
-    Operation read(int fd, void* into, std::size_t size, u64 at, u64 limit_ns = 0);
-    Operation write(int fd, const void* from, std::size_t size, u64 at, u64 limit_ns = 0);
+    Operation read(int fd, void* into, std::size_t size, u64 at);
+    Operation write(int fd, const void* from, std::size_t size, u64 at);
     // Done when the bytes are durable (RWF_DSYNC): quicker than a write and a sync behind it, the kernel does both in one go.
     Operation writeThrough(int fd, const void* from, std::size_t size, u64 at);
-    Operation readv(int fd, std::span<const iovec> into, u64 at, u64 limit_ns = 0);
-    Operation writev(int fd, std::span<const iovec> from, u64 at, u64 limit_ns = 0);
-    Operation sync(int fd, bool data_only = true);
-    DurableWrite writeAndSync(int fd, const void* from, std::size_t size, u64 at);
+    Operation readv(int fd, std::span<const iovec> into, u64 at);
+    Operation writev(int fd, std::span<const iovec> from, u64 at);
+    Operation sync(int fd); // fdatasync
     // --- others ------------------------------------------------------------------------------------
     Operation poll(int fd, short events, u64 limit_ns = 0);
-    Operation cancel(int fd); // all that is under way on it; the int is how many (ENOENT: none)
-    // The same without waiting: what is cancelled completes with -ECANCELED.
+    // All operations that are under way on the descriptor complete with -ECANCELED. This does not wait for them.
     void cancelNow(int fd);
 
     // --- running -----------------------------------------------------------------------------------
@@ -83,9 +81,8 @@ public:
     Wall wall() override;
 
     // --- guests ------------------------------------------------------------------------------------
-    // Without io_uring, entry() takes only the operations that this class offers, and raw() must not be used.
+    // Without io_uring, entry() takes only the operations that this class offers.
     bool hasIoUring() const { return open_; }
-    io_uring& raw() { return ring_; }
     // An entry if one is free without submitting, else nullptr.
     io_uring_sqe* freeEntry();
     void addGuest(Guest& guest) { guests_.push_back(&guest); }
@@ -98,22 +95,11 @@ public:
     // `n` free entries that are submitted together; submits first if there is no room.
     io_uring_sqe* entry(unsigned n_together = 1);
 
-    struct Stats {
-        u64 turns = 0, sleeps = 0, spins = 0, spins_paid = 0, completions = 0;
-    };
-    const Stats& stats() const { return stats_; }
-
 private:
     struct Earlier {
         bool operator()(const Timer* a, const Timer* b) const {
             return at(*a) != at(*b) ? at(*a) < at(*b) : order(*a) < order(*b);
         }
-    };
-    struct Bell final : Completion { // rung by post()
-        explicit Bell(Ring& r) : ring(r) {}
-        void complete(int) override { ring.takePosted(); }
-        Ring& ring;
-        u64 count = 0;
     };
     explicit Ring(RingOptions options);
     void insert(Timer& t) override { timers_.insert(&t); }
@@ -125,7 +111,7 @@ private:
     void noteWork();
     void fireTimers();
     void listen();
-    void takePosted();
+    void takePosted(int);
 
     RingOptions options_;
     io_uring ring_{};
@@ -134,16 +120,16 @@ private:
     std::size_t roots_ = 0;
     std::set<Timer*, Earlier> timers_;
     std::vector<Guest*> guests_, soon_, calling_;
-    Stats stats_;
     u64 lastWork_ = 0; // when completions were last seen
     int faith_ = 8;    // in spinning: earned and lost by trying
     unsigned untried_ = 0;
     u64 window_ = 0; // its begin; turns with completions in it
     unsigned inWindow_ = 0;
-    bool busy_ = false, busyBefore_ = false;
+    bool busyBefore_ = false;
 
     int bellFd_ = -1;
-    Bell bell_{*this};
+    u64 bellCount_ = 0;
+    MemberCompletion<Ring, &Ring::takePosted> bell_{*this}; // rung by post()
     std::mutex lock_;
     std::vector<std::function<void()>> posted_; // guarded by lock_
 };
@@ -157,7 +143,6 @@ T runBlocking(Ring& ring, Task<T> task) {
         static Task<> run(Task<T> inner, std::optional<T>& to, bool& finished) {
             to = co_await std::move(inner);
             finished = true;
-            co_return Ok{};
         }
     };
     ring.spawn(Root::run(std::move(task), value, done));

@@ -28,9 +28,8 @@ struct Stripe {
 
 u32 stripes(const Geometry& g, u32 length);
 Stripe stripe(const Geometry& g, u32 length, u32 index);
-Stripe stripeAt(const Geometry& g, u32 length, u32 span_offset);             // span_offset < length
-Stripe stripeAtBlockOffset(const Geometry& g, u32 length, u32 block_offset); // < blockLength
-u32 blockLength(const Geometry& g, u32 length);                              // bytes of every block: the sum of its cells
+Stripe stripeAt(const Geometry& g, u32 length, u32 span_offset); // span_offset < length
+u32 blockLength(const Geometry& g, u32 length);                  // bytes of every block: the sum of its cells
 inline u64 storedBytes(const Geometry& g, u32 length) { return static_cast<u64>(g.blocks()) * blockLength(g, length); }
 
 // Consecutive bytes of the span that are consecutive in one data block.
@@ -56,7 +55,7 @@ CellBytes cellBytes(const Geometry& g, const Stripe& s, u32 block);
 Geometry choose(const Policy& resolved, u64 length);
 // Bytes of a full span under this policy: what a writer cuts a long file into.
 u32 maxSpan(const Policy& resolved);
-// The complete default for a cluster of so many failure domains (docs/cli.md, "Policies").
+// The complete default for a cluster of so many failure domains (docs/using/cli.md, "Policies").
 Policy defaultPolicy(u32 domains);
 // Fields of `own` that are not set are taken from `parent`.
 Policy inherit(const Policy& own, const Policy& parent);

@@ -1,10 +1,10 @@
 #include "core/net/channel.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
-#include <algorithm>
-#include <cerrno>
-#include "core/net/address.h"
-#include "core/net/dial.h"
+#include "core/base/backoff.h"
+#include "core/net/sockets/address.h"
+#include "core/net/sockets/dial.h"
 #include "core/wire/codec.h"
 
 namespace skua::net {
@@ -47,16 +47,14 @@ Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
         const bool renewed = co_await pool_.renewKey(shown);
         if (renewed) connected = co_await connect();
     }
-    connecting_ = -1;
     if (!connected) {
         last_ = connected.error();
-        backoff_ns_ = std::clamp(backoff_ns_ * 2, kBackoffMin, kBackoffMax);
-        retry_at_ = Monotonic{pool_.ring_.now().value + backoff_ns_};
+        retry_at_ = Monotonic{pool_.ring_.now().value + Backoff(kBackoffMin, kBackoffMax).after(failures_++)};
         state_ = State::kIdle;
         changed_.pulse();
-        co_return Ok{};
+        co_return;
     }
-    backoff_ns_ = 0;
+    failures_ = 0;
     state_ = State::kOpen;
     opened_ = pool_.ring_.now();
     changed_.pulse();
@@ -70,26 +68,18 @@ Task<> Pool::Channel::live([[maybe_unused]] std::shared_ptr<Channel> self) {
         else w->finish(last_);
     }
     changed_.pulse();
-    co_return Ok{};
 }
 
 Task<Result<>> Pool::Channel::connect() {
     Ring& ring = pool_.ring_;
-    std::vector<SocketAddress> addresses;
-    if (auto number = parseAddress(to_); number) {
-        addresses.push_back(*number);
-    } else if (number.code() != Code::NotSupported) {
-        co_return Error(Code::Unavailable, number.error().detail);
-    } else {
-        const Address name = to_;
-        Result<std::vector<SocketAddress>> found = Code::Unavailable;
-        Offload::Job job = pool_.helper().run([&] { found = resolveAll(name); });
+    auto addresses = parseAll(to_);
+    if (addresses.code() == Code::NotSupported) { // a host name
+        Offload::Job job = pool_.helper().run([&] { addresses = resolveAll(to_); });
         co_await job;
-        if (!found) co_return Error(Code::Unavailable, found.error().detail);
-        addresses = std::move(*found);
     }
+    if (!addresses) co_return Error(Code::Unavailable, addresses.error().detail);
     if (pool_.stopping_) co_return Error(Code::Unavailable, "stopping");
-    Dial dial(ring, to_.text, std::move(addresses), pool_.options_.connect_ns);
+    Dial dial(ring, to_.text, std::move(*addresses), pool_.options_.connect_ns);
     Result<Peer> peer = Code::Unavailable;
     int fd = -1;
     for (bool first = true; first || dial.more(); first = false) {
@@ -150,25 +140,20 @@ Result<> Pool::Channel::received(Connection&, const FrameHeader& header, Message
     return Ok{};
 }
 
+Result<> Pool::Channel::accepts(const Message& request) const {
+    if (!open()) return last_;
+    if (const u32 spoken = connection_->peer().protocol; request.level > spoken)
+        return Error(Code::NotSupported,
+                     fmt::format("{}: the server speaks protocol {}, but this request needs {}; upgrade that server", to_.text,
+                                 spoken, request.level));
+    if (free_.empty() || connection_->full()) return Error(Code::Busy, to_.text + ": too many requests are waiting for it");
+    return Ok{};
+}
+
 Pool::Channel::Waiting::Waiting(Channel& channel, Message&& request, u64 limit_ns) : channel_(channel), limit_ns_(limit_ns) {
-    if (!channel.open()) {
-        result_.emplace(channel.last_);
-        return;
-    }
-    if (const u32 spoken = channel.connection_->peer().protocol; request.level > spoken) {
-        result_.emplace(Error(Code::NotSupported, channel.to_.text + ": the server speaks protocol " + std::to_string(spoken) +
-                                                      ", but this request needs " + std::to_string(request.level) +
-                                                      "; upgrade that server"));
-        return;
-    }
-    if (channel.free_.empty() || channel.connection_->full()) {
-        result_.emplace(Error(Code::Busy, channel.to_.text + ": too many requests are waiting for it"));
-        return;
-    }
     const u16 slot = channel.free_.back();
     channel.free_.pop_back();
     channel.slots_[slot] = this;
-    held_ = true;
     id_ = ++channel.calls_ << kSlotBits | slot;
     const Monotonic now = channel.pool_.ring_.now();
     channel.used_ = now;
@@ -177,9 +162,8 @@ Pool::Channel::Waiting::Waiting(Channel& channel, Message&& request, u64 limit_n
 }
 
 void Pool::Channel::Waiting::release() {
-    if (!held_) return;
-    held_ = false;
     const auto slot = static_cast<u16>(id_ & (kMaxOutstanding - 1));
+    if (channel_.slots_[slot] != this) return;
     channel_.slots_[slot] = nullptr;
     channel_.free_.push_back(slot);
     channel_.pool_.ring_.disarm(*this);
@@ -192,7 +176,6 @@ void Pool::Channel::Waiting::finish(Result<Message> result) {
 }
 
 void Pool::Channel::Waiting::fire() {
-    channel_.pool_.stats_.timeouts++;
     // What is queued only may still leave, as long as the connection is there.
     const bool left =
         channel_.connection_ && ticket_ != 0 && (channel_.connection_->open() || channel_.connection_->started(ticket_));

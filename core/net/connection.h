@@ -12,8 +12,8 @@
 #include <vector>
 #include "core/async/loops.h"
 #include "core/async/sync.h"
-#include "core/net/handshake.h"
-#include "core/net/payloads.h"
+#include "core/net/local/payloads.h"
+#include "core/net/security/handshake.h"
 #include "core/net/unsent.h"
 
 namespace skua::net {
@@ -67,11 +67,9 @@ public:
         held_ += bytes;
     }
     void answered(std::size_t bytes);
-    std::size_t outstanding() const { return outstanding_; }
 
     const Peer& peer() const { return peer_; }
     bool loopback() const { return loopback_; }
-    Ring& ring() { return ring_; }
 
 private:
     // Frames that leave together: small ones copied into `staged`, others referred to.
@@ -130,8 +128,5 @@ private:
     std::string records_;                              // of TLS, being sent
     std::size_t recordsSent_ = 0, bytesInRecords_ = 0; // the second counts bytes of the batch
 };
-
-// Options of a connected socket: no delay, keepalive, CUBIC on loopback (docs/architecture.md, "What the hardware costs").
-void tuneSocket(int fd, bool loopback);
 
 } // namespace skua::net

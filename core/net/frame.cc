@@ -8,51 +8,29 @@ namespace skua::net {
 
 namespace {
 
-struct Wire {
-    u32 magic;
-    u8 kind, flags;
-    u16 zero;
-    u64 call;
-    u32 body, payload;
-    u64 body_sum;
-    MemoryOffer offer;
-    SharedPayload shared;
-    u64 header_sum;
-};
-static_assert(sizeof(Wire) == kFrameHeader);
+static_assert(sizeof(FrameHeader) == kFrameHeader && std::has_unique_object_representations_v<FrameHeader>);
 constexpr std::size_t kHeadOfLargeFrame = 4096; // enough for a header and the page sums of a piece
-constexpr u32 kMagic = 0x31464B53;              // "SKF1"
+
+u64 headerSum(const FrameHeader& header) { return XXH3_64bits(&header, offsetof(FrameHeader, header_sum)); }
 
 } // namespace
 
 u64 bodySum(std::string_view body) { return XXH3_64bits(body.data(), body.size()); }
 
-void writeHeader(const FrameHeader& header, u8* to) {
-    Wire w{kMagic,
-           static_cast<u8>(header.kind),
-           header.flags,
-           0,
-           header.call,
-           header.body,
-           header.payload,
-           header.body_sum,
-           header.offer,
-           header.shared,
-           0};
-    w.header_sum = XXH3_64bits(&w, offsetof(Wire, header_sum));
-    std::memcpy(to, &w, sizeof w);
+void writeHeader(FrameHeader header, u8* to) {
+    header.header_sum = headerSum(header);
+    std::memcpy(to, &header, sizeof header);
 }
 
 Result<FrameHeader> readHeader(const u8* from) {
-    Wire w;
-    std::memcpy(&w, from, sizeof w);
-    if (w.magic != kMagic) return Error(Code::Corrupt, "not a frame of ours");
-    if (w.header_sum != XXH3_64bits(&w, offsetof(Wire, header_sum)))
-        return Error(Code::Corrupt, "a frame's header does not match its sum");
-    if ((w.flags & ~kFlagReply) != 0 || w.zero != 0) return Error(Code::Corrupt, "a frame with flags that mean nothing");
-    if (w.body > kMaxBody) return Error(Code::Corrupt, "a frame with a body of " + std::to_string(w.body) + " bytes");
-    if (w.payload > kMaxPayload) return Error(Code::Corrupt, "a frame with a payload of " + std::to_string(w.payload) + " bytes");
-    return FrameHeader{static_cast<Kind>(w.kind), w.flags, w.call, w.body, w.payload, w.body_sum, w.offer, w.shared};
+    FrameHeader h;
+    std::memcpy(&h, from, sizeof h);
+    if (h.magic != FrameHeader::kMagic) return Error(Code::Corrupt, "not a frame of ours");
+    if (h.header_sum != headerSum(h)) return Error(Code::Corrupt, "a frame's header does not match its sum");
+    if ((h.flags & ~kFlagReply) != 0 || h.zero != 0) return Error(Code::Corrupt, "a frame with flags that mean nothing");
+    if (h.body > kMaxBody) return Error(Code::Corrupt, "a frame with a body of " + std::to_string(h.body) + " bytes");
+    if (h.payload > kMaxPayload) return Error(Code::Corrupt, "a frame with a payload of " + std::to_string(h.payload) + " bytes");
+    return h;
 }
 
 Buffer takePayload(std::size_t size) {
@@ -79,8 +57,8 @@ std::span<u8> FrameParser::room() {
         case State::kBody: return {reinterpret_cast<u8*>(message_.body.data()) + filled_, message_.body.size() - filled_};
         case State::kPayload: {
             // First up to the next multiple of 64: the kernel copies ten times slower to anywhere else.
-            const std::size_t rest = whole_.size() - filled_, odd = filled_ % kFrameAlign;
-            return {whole_.data() + filled_, odd ? std::min(rest, kFrameAlign - odd) : rest};
+            const std::size_t rest = message_.payload.size() - filled_, odd = filled_ % kFrameAlign;
+            return {message_.payload.data() + filled_, odd ? std::min(rest, kFrameAlign - odd) : rest};
         }
     }
     return {};
@@ -100,7 +78,7 @@ Result<> FrameParser::arrived(std::size_t n, FrameSink& sink) {
             break;
         case State::kPayload:
             filled_ += n;
-            if (filled_ < whole_.size()) return Ok{};
+            if (filled_ < message_.payload.size()) return Ok{};
             TRY_OK(deliver(sink));
             break;
     }
@@ -143,11 +121,11 @@ Result<> FrameParser::parse(FrameSink& sink) {
 Result<> FrameParser::beginPayload(FrameSink& sink) {
     if (bodySum(message_.body) != header_.body_sum) return Error(Code::Corrupt, "a frame's body does not match its sum");
     if (header_.payload == 0) return deliver(sink);
-    whole_ = takePayload(header_.payload);
-    filled_ = std::min(end_ - begin_, whole_.size());
-    std::memcpy(whole_.data(), buffer_.data() + begin_, filled_);
+    message_.payload = takePayload(header_.payload);
+    filled_ = std::min(end_ - begin_, message_.payload.size());
+    std::memcpy(message_.payload.data(), buffer_.data() + begin_, filled_);
     begin_ += filled_;
-    if (filled_ == whole_.size()) return deliver(sink);
+    if (filled_ == message_.payload.size()) return deliver(sink);
     state_ = State::kPayload;
     return Ok{};
 }
@@ -155,14 +133,8 @@ Result<> FrameParser::beginPayload(FrameSink& sink) {
 Result<> FrameParser::deliver(FrameSink& sink) {
     state_ = State::kFrames;
     message_.kind = header_.kind;
-    if (header_.payload != 0) {
-        message_.payload = std::move(whole_);
-        message_.payload.shrink(header_.payload);
-    }
-    Message message = std::move(message_);
-    message_ = Message();
-    whole_ = Buffer();
-    return sink.received(header_, std::move(message));
+    message_.payload.shrink(header_.payload);
+    return sink.received(header_, std::exchange(message_, {}));
 }
 
 } // namespace skua::net

@@ -14,7 +14,7 @@
 //   56       8     XXH3-64 of bytes 0..55
 //   64             body, padded with zeros to a multiple of 64; then payload, padded likewise
 //
-// Everything starts at multiples of 64, so that the kernel copies into aligned memory (docs/architecture.md).
+// Everything starts at multiples of 64, so that the kernel copies into aligned memory (docs/internals/architecture.md).
 // The payload has no sum here: blocks carry sums of their pages from end to end.
 //
 // FrameParser is the receiving half, pure: it says where the next bytes go and takes them. After an
@@ -44,20 +44,25 @@ struct SharedPayload {
     u32 slot = 0, length = 0;
 };
 
+// As it is sent. writeHeader() fills in its sum.
 struct FrameHeader {
+    static constexpr u32 kMagic = 0x31464B53; // "SKF1"
+    u32 magic = kMagic;
     Kind kind = Kind::kError;
     u8 flags = 0;
+    u16 zero = 0;
     u64 call = 0;
     u32 body = 0, payload = 0;
     u64 body_sum = 0;
     MemoryOffer offer{};
     SharedPayload shared{};
+    u64 header_sum = 0;
     bool reply() const { return flags & kFlagReply; }
 };
 
 u64 bodySum(std::string_view body);
-void writeHeader(const FrameHeader& header, u8* to); // 64 bytes
-Result<FrameHeader> readHeader(const u8* from);      // Corrupt: what is wrong with it
+void writeHeader(FrameHeader header, u8* to);   // 64 bytes
+Result<FrameHeader> readHeader(const u8* from); // Corrupt: what is wrong with it
 
 // Buffers for payloads, one set per process: at least `size` bytes long, rounded up to 64.
 Buffer takePayload(std::size_t size);
@@ -94,9 +99,8 @@ private:
     std::size_t begin_ = 0, end_ = 0; // of what has not been parsed
     State state_ = State::kFrames;
     FrameHeader header_;
-    Message message_;
+    Message message_;        // its payload has the padding until it is delivered
     std::size_t filled_ = 0; // of the body (kBody) or payload (kPayload)
-    Buffer whole_;           // the payload with its padding
 };
 
 } // namespace skua::net

@@ -1,6 +1,7 @@
 #include "core/net/group_caller.h"
 
 #include <algorithm>
+#include "core/base/backoff.h"
 
 namespace skua::net {
 
@@ -11,6 +12,8 @@ constexpr u64 kMostPause = 3 * kSecond; // between attempts, however long a grou
 
 // Who is at that address does not look at such a request, and would not if it were asked again.
 bool refuses(Code code) { return code == Code::Denied || code == Code::NotSupported || code == Code::Invalid; }
+
+Message groupMessage(const GroupRequest& request, u32 level) { return {Kind::kGroup, wire::encode(request), {}, level}; }
 } // namespace
 
 // In the scope of a request that is asked again and again.
@@ -48,13 +51,11 @@ GroupCaller::GroupCaller(Clock& clock, Transport& transport, GroupDirectory& dir
     : clock_(clock), transport_(transport), directory_(directory), client_(client), random_(random), limits_(limits) {}
 
 Task<> GroupCaller::backOff(u32 attempt, u64 least_ns) {
-    u64 most = limits_.backoff_min_ns << std::min(attempt, 16u);
-    most = std::min(most, limits_.backoff_max_ns);
+    const u64 most = Backoff(limits_.backoff_min_ns, limits_.backoff_max_ns).after(attempt);
     // Jittered, so that a hiccup does not become a storm; and those who were told one time do not come back at one time.
     u64 wait = most / 2 + random_.below(most / 2 + 1);
     if (wait < least_ns) wait = least_ns + random_.below(least_ns / 2 + 1);
     co_await sleepFor(clock_, wait);
-    co_return Ok{};
 }
 
 // One try at whoever leads. Errors: Unavailable, OutcomeUnknown (of the transport), NotLeader.
@@ -74,10 +75,7 @@ Task<Result<GroupReply>> GroupCaller::once(GroupId group, GroupRequest request, 
     Error last(Code::Unavailable, "no member of the group answered");
     for (std::size_t i = 0; i < members.size(); i++) {
         const Address to = members[i];
-        Message message;
-        message.kind = Kind::kGroup;
-        message.body = wire::encode(request);
-        message.level = sent.level;
+        Message message = groupMessage(request, sent.level);
         const u64 limit =
             sent.waits || members.size() == 1 ? limits_.attempt_ns : std::min(limits_.attempt_ns, limits_.member_ns);
         auto answer = co_await transport_.call(to, std::move(message), limit);
@@ -132,10 +130,7 @@ Task<std::optional<GroupReply>> GroupCaller::askAnyMember(GroupId group, std::st
     GroupRequest request;
     request.group = group;
     request.body.value = std::move(body);
-    Message message;
-    message.kind = Kind::kGroup;
-    message.body = wire::encode(request);
-    message.level = level;
+    Message message = groupMessage(request, level);
     const auto answer = co_await transport_.call(to, std::move(message), std::min(limits_.attempt_ns, limits_.member_ns));
     if (GroupReply reply; answer && wire::decode(answer->body, reply)) co_return reply;
     if (answer.code() != Code::Busy) avoided_[to.text] = {clock_.now().value + kAvoidedFor};
@@ -161,13 +156,11 @@ Task<Result<Age>> GroupCaller::freshAge(GroupId group, Monotonic deadline, Wait&
         const Monotonic begun = clock_.now();
         auto reply = co_await once(group, ask, sent);
         forgetSleep(deadline, begun, clock_.now());
-        if (reply && reply->error.code == Code::Ok) co_return reply->age;
+        const Error why = reply ? reply->error : reply.error();
+        if (why.code == Code::Ok) co_return reply->age;
         if (reply.code() == Code::Denied && !limits_.until_answered) co_return reply.error();
-        if (past(deadline)) {
-            // The request itself has not been sent.
-            co_return Error(Code::Unavailable, reply ? reply->error.detail : reply.error().detail);
-        }
-        const bool away = (reply ? reply->error : reply.error()).code != Code::Busy;
+        if (past(deadline)) co_return Error(Code::Unavailable, why.detail); // The request itself has not been sent.
+        const bool away = why.code != Code::Busy;
         if (away) wait.goesOn();
         const u64 least_ns = away ? wait.pause() : 0;
         co_await backOff(attempt, least_ns);
@@ -188,23 +181,19 @@ Task<Result<std::string>> GroupCaller::attempts(GroupId group, const std::string
     }
     Monotonic refused; // since then; 0: it is not
     for (u32 attempt = 0;; attempt++) {
-        if (attempt > 0) repeats_++;
         request.lowest = RequestId{unanswered_.empty() ? id.value : *unanswered_.begin()};
         const Monotonic begun = clock_.now();
         auto reply = co_await once(group, request, sent);
         forgetSleep(deadline, begun, clock_.now());
-        Error why(Code::Unavailable);
+        if (reply && reply->error.code == Code::Ok) co_return std::move(reply->body.value);
+        const Error why = reply ? reply->error : reply.error();
         u64 least_ns = 0;
         if (reply) {
-            if (reply->error.code == Code::Ok) co_return std::move(reply->body.value);
             // Busy means "not looked at"; anything else is the answer.
-            if (reply->error.code != Code::Busy && reply->error.code != Code::Unavailable) co_return reply->error;
-            why = reply->error;
+            if (why.code != Code::Busy) co_return why;
             RetryAfter after;
-            if (why.code == Code::Busy && wire::decode(reply->body.value, after))
-                least_ns = std::min<u64>(after.ms, kMaxRetryAfterMs) * kMillisecond;
+            if (wire::decode(reply->body.value, after)) least_ns = std::min<u64>(after.ms, kMaxRetryAfterMs) * kMillisecond;
         } else {
-            why = reply.error();
             // After an attempt that may have been received a refusal says nothing of what became of that.
             const bool passing = why.code == Code::Unavailable || why.code == Code::OutcomeUnknown ||
                                  why.code == Code::NotLeader || why.code == Code::Busy || why.code == Code::Io ||
@@ -239,9 +228,7 @@ Task<Result<std::string>> GroupCaller::run(GroupId group, std::string body, bool
             id = RequestId{++lastRequest_};
             unanswered_.insert(id.value);
         }
-        Sent sent;
-        sent.waits = waits;
-        sent.level = level;
+        Sent sent{.waits = waits, .level = level};
         auto reply = co_await attempts(group, body, id, deadline, sent);
         unanswered_.erase(id.value);
         if (reply) co_return reply;

@@ -4,10 +4,10 @@
 #include <cerrno>
 #include <cstring>
 #include "core/base/log.h"
-#include "core/net/address.h"
-#include "core/net/gate.h"
-#include "core/net/listen.h"
-#include "core/net/tls.h"
+#include "core/net/security/gate.h"
+#include "core/net/security/tls.h"
+#include "core/net/sockets/address.h"
+#include "core/net/sockets/socket.h"
 #include "core/wire/print.h"
 
 namespace skua::net {
@@ -94,7 +94,6 @@ Task<> Server::acceptLoop(int fd) {
     static log::OncePerSecond often;
     while (!stopping_) {
         SocketAddress from;
-        from.size = sizeof from.storage;
         Operation op = ring_.accept(fd, from.get(), &from.size);
         (void)co_await op;
         const int accepted = op.result();
@@ -106,9 +105,9 @@ Task<> Server::acceptLoop(int fd) {
             co_await sleepFor(ring_, 100 * kMillisecond); // out of files or memory: it may pass
             continue;
         }
-        if (stopping_ || unproven_ >= kMaxUnproven || connections_.size() >= kMaxConnections) {
+        if (stopping_ || unproven() >= kMaxUnproven || connections_.size() >= kMaxConnections) {
             if (!stopping_ && often.allow())
-                log::warn("connection refused peer={} unproven={} connections={}{}", from.text().text, unproven_,
+                log::warn("connection refused peer={} unproven={} connections={}{}", from.text().text, unproven(),
                           connections_.size(), often.skipped());
             ::close(accepted);
             continue;
@@ -118,17 +117,14 @@ Task<> Server::acceptLoop(int fd) {
     }
     ::close(fd);
     std::erase(listening_, fd);
-    co_return Ok{};
 }
 
 Task<> Server::serve(int fd, Address from) {
     static log::OncePerSecond often;
     static u64 connections = 0;
-    unproven_++;
     shaking_.insert(fd);
     auto peer = co_await serveHandshake(ring_, fd, credentials_, admit_, from, options_.handshake_ns, options_.protocols);
     shaking_.erase(fd);
-    unproven_--;
     if (peer && !stillWelcome(*peer)) peer = Error(Code::Unavailable, "the keys have changed during the handshake");
     if (!peer || stopping_) {
         static log::OncePerSecond refusals;
@@ -138,7 +134,7 @@ Task<> Server::serve(int fd, Address from) {
         if (!peer && !stopping_ && often.allow())
             log::warn("handshake failed peer={} reason={}{}", from.text, peer.error().message(), often.skipped());
         ::close(fd);
-        co_return Ok{};
+        co_return;
     }
     peer->connection = ++connections;
     if (peer->role == Role::kClient) {
@@ -154,7 +150,6 @@ Task<> Server::serve(int fd, Address from) {
         log::warn("connection closed peer={} address={} reason={}{}", peer->name, from.text, why.message(), often.skipped());
     connections_.erase(peer->connection);
     handler_.closed(*peer);
-    co_return Ok{};
 }
 
 Result<> Server::received(Connection& connection, const FrameHeader& header, Message&& message) {
@@ -236,7 +231,6 @@ Task<> Server::stop() {
     for (const int fd : shaking_) ::shutdown(fd, SHUT_RDWR);
     for (const auto& [id, connection] : connections_) connection->close(Error(Code::Unavailable, "the server stops"));
     (void)co_await tasks_.all();
-    co_return Ok{};
 }
 
 } // namespace skua::net

@@ -69,10 +69,14 @@ public:
     // The rows as they are now, whatever is written later. Holds on to space while it lives; not longer than the Kv.
     virtual std::unique_ptr<Reader> snapshot() const = 0;
     // From now on, a read fails if it would have to wait for the disk.
-    virtual void beginCachedOnly() {}
+    virtual void beginCachedOnly() { cachedOnly_ = true; }
     // Reads may wait again. True: one has failed for that reason, so everything that was read since must be thrown away. The
     // reader is then not failed().
-    virtual bool endCachedOnly() { return false; }
+    virtual bool endCachedOnly();
+
+protected:
+    bool cachedOnly_ = false;
+    mutable bool missed_ = false; // a read has failed since beginCachedOnly(), because it would have had to wait
 };
 
 // The part of a reader whose keys begin with `prefix`.
@@ -91,14 +95,14 @@ private:
 };
 
 // Writes on top of a Reader: sees its own writes, changes nothing below; who made it writes writes() to the Kv.
-class Transaction final : public Reader {
+class Transaction : public Reader {
 public:
     explicit Transaction(const Reader& base);
     Transaction(const Transaction&) = delete;
-    std::optional<std::string_view> find(std::string_view whole, std::string& room) const override;
-    void walk(std::string_view from, std::string_view to, const Visit& visit) const override;
-    bool failed() const override { return base_.failed(); }
-    void fail() const override { base_.fail(); }
+    std::optional<std::string_view> find(std::string_view whole, std::string& room) const final;
+    void walk(std::string_view from, std::string_view to, const Visit& visit) const final;
+    bool failed() const final { return base_.failed(); }
+    void fail() const final { base_.fail(); }
 
     void put(std::string_view key, std::string_view value);
     void erase(std::string_view key);
@@ -108,7 +112,6 @@ public:
     const Batch& writes() const { return writes_; }
 
 private:
-    std::string whole(std::string_view key) const;
     const Reader& base_;
     Batch writes_;
 };

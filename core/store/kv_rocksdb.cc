@@ -20,7 +20,6 @@ namespace skua::store {
 
 namespace {
 constexpr std::size_t kTablePrefix = 5; // a group's number and a table's letter
-rocksdb::Slice slice(std::string_view s) { return {s.data(), s.size()}; }
 
 // RocksDB gives the error of fcntl() only as text. A file system without locks answers with neither of these two.
 bool isLockedByAnother(const rocksdb::Status& status) {
@@ -132,17 +131,11 @@ void KvRocksdb::noteFailure(const rocksdb::Status& status) const {
     fail();
 }
 
-bool KvRocksdb::endCachedOnly() {
-    cachedOnly_ = false;
-    if (missed_) forgive();
-    return std::exchange(missed_, false);
-}
-
 std::optional<std::string_view> KvRocksdb::find(std::string_view key, std::string& room) const {
     if (missed_) return fail(), std::nullopt;
     // If Get() may not read the disk, it returns an empty value for a row that only may exist. A scan tells the difference.
     room.clear();
-    const rocksdb::Status s = db_->Get(readOptions(), slice(key), &room);
+    const rocksdb::Status s = db_->Get(readOptions(), key, &room);
     if (s.ok() && cachedOnly_ && room.empty()) {
         bool found = false;
         walk(key, std::string(key) + '\0', [&](std::string_view, std::string_view value) {
@@ -171,7 +164,7 @@ bool KvRocksdb::replace(std::string_view from, std::string_view to, const Batch&
     // A longer one has a hint for its place in the memtable, which RocksDB would take for that of rows.
     CHECK(from.size() < kTablePrefix);
     rocksdb::WriteBatch all;
-    return all.DeleteRange(slice(from), slice(to)).ok() && give(all, batch.all());
+    return all.DeleteRange(from, to).ok() && give(all, batch.all());
 }
 
 u64 KvRocksdb::bytesOnDisk() const {
@@ -185,7 +178,7 @@ bool KvRocksdb::give(rocksdb::WriteBatch& all, std::span<const RowView> rows) {
     refusedForRoom_ = full();
     if (refusedForRoom_) return false;
     for (const auto& [key, value, fresh] : rows) {
-        const rocksdb::Status s = value ? all.Put(slice(key), slice(*value)) : all.Delete(slice(key));
+        const rocksdb::Status s = value ? all.Put(key, *value) : all.Delete(key);
         if (!s.ok()) return false;
         if (value) scan_->wrote(key);
     }
@@ -221,64 +214,65 @@ bool KvRocksdb::compact(std::string_view from, std::string_view to) {
     rocksdb::CompactRangeOptions options;
     options.exclusive_manual_compaction = false;
     options.bottommost_level_compaction = rocksdb::BottommostLevelCompaction::kForceOptimized;
-    const rocksdb::Slice first = slice(from), end = slice(to);
+    const rocksdb::Slice first = from, end = to;
     return db_->CompactRange(options, &first, &end).ok();
 }
 
-class KvRocksdb::Prefetcher final : public Reader {
+namespace {
+
+// Looks rows up in RocksDB itself, and may wait for the disk.
+class DirectReader : public Reader {
 public:
-    explicit Prefetcher(rocksdb::DB& db) : db_(db) { prepareThread(); }
     std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
-        const rocksdb::Status s = db_.Get({}, slice(key), &room);
+        const rocksdb::Status s = db_.Get(options_, key, &room);
         if (s.ok()) return room;
         if (!s.IsNotFound()) fail();
         return std::nullopt;
     }
+
+protected:
+    explicit DirectReader(rocksdb::DB& db) : db_(db) {}
+    rocksdb::DB& db_;
+    rocksdb::ReadOptions options_;
+};
+
+class Prefetcher final : public DirectReader {
+public:
+    explicit Prefetcher(rocksdb::DB& db) : DirectReader(db) { KvRocksdb::prepareThread(); }
     void walk(std::string_view from, std::string_view to, const Visit& visit) const override {
         rocksdb::ReadOptions options;
-        const rocksdb::Slice end = slice(to);
+        const rocksdb::Slice end = to;
         if (!to.empty()) options.iterate_upper_bound = &end;
         options.max_skippable_internal_keys = kMostSkipped;
         const std::unique_ptr<rocksdb::Iterator> it(db_.NewIterator(options));
-        for (it->Seek(slice(from)); it->Valid(); it->Next())
-            if (!visit({it->key().data(), it->key().size()}, {it->value().data(), it->value().size()})) return;
+        for (it->Seek(from); it->Valid(); it->Next())
+            if (!visit(it->key().ToStringView(), it->value().ToStringView())) return;
         if (!it->status().ok()) fail();
     }
 
 private:
     static constexpr u64 kMostSkipped = 4096; // it does not know the gaps that RocksdbScan jumps over
-    rocksdb::DB& db_;
 };
 
-std::unique_ptr<Reader> KvRocksdb::prefetcher() const { return std::make_unique<Prefetcher>(*db_); }
-
 // Reads through RocksDB's own snapshot.
-class KvRocksdb::Snapshot final : public Reader {
+class SnapshotReader final : public DirectReader {
 public:
-    Snapshot(rocksdb::DB& db, RocksdbScan& scan) : db_(db), scan_(scan), at_(db.GetSnapshot()) {}
-    ~Snapshot() override { db_.ReleaseSnapshot(at_); }
-    Snapshot(const Snapshot&) = delete;
-    std::optional<std::string_view> find(std::string_view key, std::string& room) const override {
-        rocksdb::ReadOptions options;
-        options.snapshot = at_;
-        const rocksdb::Status s = db_.Get(options, slice(key), &room);
-        if (s.ok()) return room;
-        if (!s.IsNotFound()) fail();
-        return std::nullopt;
-    }
+    SnapshotReader(rocksdb::DB& db, RocksdbScan& scan) : DirectReader(db), scan_(scan) { options_.snapshot = db.GetSnapshot(); }
+    ~SnapshotReader() override { db_.ReleaseSnapshot(options_.snapshot); }
+    SnapshotReader(const SnapshotReader&) = delete;
     void walk(std::string_view from, std::string_view to, const Visit& visit) const override {
-        rocksdb::ReadOptions options;
-        options.snapshot = at_;
+        rocksdb::ReadOptions options = options_;
         options.fill_cache = false;
         if (!scan_.scan(options, from, to, visit).ok()) fail();
     }
 
 private:
-    rocksdb::DB& db_;
     RocksdbScan& scan_;
-    const rocksdb::Snapshot* at_;
 };
 
-std::unique_ptr<Reader> KvRocksdb::snapshot() const { return std::make_unique<Snapshot>(*db_, *scan_); }
+} // namespace
+
+std::unique_ptr<Reader> KvRocksdb::prefetcher() const { return std::make_unique<Prefetcher>(*db_); }
+std::unique_ptr<Reader> KvRocksdb::snapshot() const { return std::make_unique<SnapshotReader>(*db_, *scan_); }
 
 } // namespace skua::store

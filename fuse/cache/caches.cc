@@ -46,7 +46,7 @@ double Caches::nameTimeout(const Node& node) const {
     const MountOptions& options = mount_.options;
     // Nodes remembers only a few names of a file with many links.
     const bool one_name = node.directory() || node.attributes.nlink == 1;
-    const bool watched = expireNames && one_name && mount_.client.metadata.watches().alive(node.dir.shard());
+    const bool watched = expiresNames() && one_name && mount_.client.metadata.watches.alive(node.dir.shard());
     const double seconds = watched ? options.watched_entry_timeout : options.entry_timeout;
     if (!node.directory() && !S_ISLNK(node.attributes.mode)) return seconds;
     const double age = static_cast<double>(mount_.clock.now().value - node.heardAt) / kSecond; // a listing may be read slowly
@@ -58,8 +58,7 @@ void Caches::forgetAttributes(Node& node) {
     if (node.uses.handles() > 0) kernel(node).cachedUntil = 0;
     kernel(node).sizeToldAt = 0;
     if (const auto work = kernel(node).pageWork.lock()) work->invalidations++;
-    // Its pages stay (a negative offset), so this waits for nobody.
-    if (mount_.session) fuse_lowlevel_notify_inval_inode(mount_.session, node.ino, -1, 0);
+    if (mount_.notifier) mount_.notifier->session.forgetAttributes(node.ino);
 }
 
 Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
@@ -73,7 +72,7 @@ Task<Result<>> Caches::showAnew(NodePtr node, Attributes now) {
 
 bool Caches::follows(const Node& node) const {
     const bool pages = kernel(node).editors > 0 || node.uses.handles() > node.uses.direct() || Sizes::behind(node);
-    return pages && node.content && !node.oursAlone() && mount_.dropPages;
+    return pages && node.content && !node.oursAlone() && mount_.notifier;
 }
 
 Task<> Caches::followAll(std::vector<NodePtr> nodes) {
@@ -81,11 +80,10 @@ Task<> Caches::followAll(std::vector<NodePtr> nodes) {
     for (std::size_t from = 0; from < nodes.size(); from += kFollowedAtOnce) {
         std::vector<InodeId> inodes;
         for (std::size_t i = from; i < std::min(nodes.size(), from + kFollowedAtOnce); i++) inodes.push_back(nodes[i]->id);
-        const auto now = co_await mount_.client.metadata.getAttrs(std::move(inodes));
+        const auto now = co_await mount_.client.metadata.inodes.getAttrs(std::move(inodes));
         for (std::size_t i = 0; now && i < now->size(); i++)
             if ((*now)[i] && showsOther(*nodes[from + i], *(*now)[i])) follow(nodes[from + i]);
     }
-    co_return Ok{};
 }
 
 void Caches::follow(const NodePtr& node) {
@@ -113,31 +111,29 @@ Task<> Caches::dropOldPages(NodePtr node) {
     co_await sleepFor(mount_.clock, kBetweenFollows);
     followed_.erase(listed);
     if (kernel(node).followAgain) follow(node);
-    co_return Ok{};
 }
 
 Task<> Caches::writeBack(NodePtr node) {
-    if (kernel(node).editors == 0 || !offThread) co_return Ok{};
+    if (kernel(node).editors == 0 || !mount_.notifier) co_return;
     for (bool written = false; !written;) { // without a limit, because the pages must not be lost
-        const auto dropped = co_await mount_.dropPages(node->ino);
+        const auto dropped = co_await mount_.notifier->dropPages(node->ino);
         written = dropped.has_value();
     }
-    co_return Ok{};
 }
 
 Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
-    if (kernel(node).editors == 0 || !offThread) co_return false;
+    if (kernel(node).editors == 0 || !mount_.notifier) co_return false;
     for (const auto& [_, handle] : mount_.openFiles.all())
         if (handle->node() == node && handle->edits()) processes.insert(handle->opener());
     bool mapped = false;
-    const Job job = [&processes, &mapped, ino = node->ino](const Session&) {
+    auto job = mount_.notifier->run([&processes, &mapped, ino = node->ino] {
         const auto may_have_mapped = [ino](pid_t pid) {
             const auto inodes = callers::sharedMappings(pid);
             return !inodes || inodes->contains(ino);
         };
         mapped = std::ranges::any_of(processes, may_have_mapped);
-    };
-    co_await offThread(job);
+    });
+    co_await job;
     if (mapped) co_await writeBack(node);
     co_return mapped;
 }
@@ -145,15 +141,15 @@ Task<bool> Caches::writeBackIfMapped(NodePtr node, std::set<pid_t> processes) {
 // Programs compare stat() of a lock file with fstat(), so expiry is not enough for its names: a lookup that is under way can
 // make a name valid again, and kernels before Linux 6.5 cannot expire names.
 Task<> Caches::removeIfStale(NodePtr node, Name name) {
-    const auto named = co_await mount_.client.metadata.checkNamed(name.dir, name.name, node->id);
-    if (named) co_return Ok{};
-    if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !offThread) {
+    const auto named = co_await mount_.client.metadata.contents.checkNamed(name.dir, name.name, node->id);
+    if (named) co_return;
+    if (named.code() != Code::Stale || mount_.nodes.hinted(name.dir, name.name) != node || !mount_.notifier) {
         expire(name);
-        co_return Ok{};
+        co_return;
     }
-    const Job job = [&name, dir = mount_.nodes.inoOf(name.dir)](const Session& session) { session.removeName(dir, name.name); };
-    co_await offThread(job);
-    co_return Ok{};
+    const u64 dir = mount_.nodes.inoOf(name.dir);
+    auto job = mount_.notifier->run([&] { mount_.notifier->session.removeName(dir, name.name); });
+    co_await job;
 }
 
 // The round that is running may have asked the shard before the last notice came.
@@ -165,12 +161,11 @@ Task<> Caches::awaitFollowed(NodePtr node, u64 until) {
         auto waiting = round->wait(mount_.clock, until - std::min(until, mount_.clock.now().value));
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 Task<> Caches::catchUp(NodePtr locked) {
     TaskGroup all;
-    all.spawn(mount_.client.metadata.watches().catchUp());
+    all.spawn(mount_.client.metadata.watches.catchUp());
     for (const Node::Used& used : std::vector(locked->usedNames()))
         if (mount_.clock.now().value < used.until) all.spawn(removeIfStale(locked, used.name));
     (void)co_await all.all();
@@ -184,7 +179,6 @@ Task<> Caches::catchUp(NodePtr locked) {
     if (mount_.clock.now().value >= until)
         log::warn("a lock was granted before the kernel had dropped all old names and pages path={}",
                   mount_.nodes.pathOf(locked));
-    co_return Ok{};
 }
 
 void Caches::changed(Node& node) {
@@ -205,22 +199,25 @@ void Caches::missed(ShardId shard) {
     }
 }
 
+bool Caches::expiresNames() const { return mount_.notifier && mount_.notifier->session.expiresNames(); }
+
 void Caches::expire(const Name& name) {
-    if (!expireNames || toExpire_.size() >= kMostToExpire) return;
+    if (!expiresNames() || toExpire_.size() >= kMostToExpire) return;
     toExpire_.emplace(mount_.nodes.inoOf(name.dir), name.name);
-    if (!std::exchange(telling_, true)) mount_.start(tellKernel());
+    if (roundsTold_ == roundsBegun_) mount_.start(tellKernel());
 }
 
 Task<> Caches::tellKernel() {
     while (!toExpire_.empty()) {
-        const KernelNames names = std::exchange(toExpire_, {});
+        const auto names = std::exchange(toExpire_, {});
         roundsBegun_++;
-        co_await expireNames(names);
+        auto job = mount_.notifier->run([&] {
+            for (const auto& [dir, name] : names) mount_.notifier->session.expireName(dir, name);
+        });
+        co_await job;
         roundsTold_++;
         told_.pulse();
     }
-    telling_ = false;
-    co_return Ok{};
 }
 
 } // namespace skua::fuse

@@ -20,11 +20,11 @@ Task<std::set<u64>> changedInMemory(Mount& mount, NodePtr locked, std::set<pid_t
     std::set<u64> editable, changed;
     for (const auto& [_, handle] : mount.openFiles.all())
         if (handle->edits() && handle->node() != locked) editable.insert(handle->node()->ino);
-    if (editable.empty() || !mount.caches.offThread) co_return changed;
-    const Caches::Job look = [&](const Session&) {
+    if (editable.empty() || !mount.notifier) co_return changed;
+    auto look = mount.notifier->run([&] {
         for (const pid_t pid : processes) changed.merge(callers::dirtyMappings(pid, editable));
-    };
-    co_await mount.caches.offThread(look);
+    });
+    co_await look;
     co_return changed;
 }
 
@@ -54,7 +54,6 @@ Task<> awaitTurns(Loops& loops, std::shared_ptr<Event> done) {
         (void)co_await each.all();
     }
     done->set();
-    co_return Ok{};
 }
 
 // False: a loop has not had its turns in time.
@@ -70,7 +69,7 @@ Task<bool> answersReachKernel(Mount& mount) {
 } // namespace
 
 Task<> Unlocking::prepare(NodePtr node, LockKind kind, Writers writers) {
-    if (kind == LockKind::kRange && mount_.client.metadata.locks().leased(node->id)) {
+    if (kind == LockKind::kRange && mount_.client.metadata.locks.leased(node->id)) {
         Deferred& deferred = deferred_[node->id];
         deferred.node = node;
         deferred.writers.processes.merge(writers.processes);
@@ -78,18 +77,16 @@ Task<> Unlocking::prepare(NodePtr node, LockKind kind, Writers writers) {
     } else {
         (void)co_await commitWrites(std::move(node), std::move(writers));
     }
-    co_return Ok{};
 }
 
 // The client calls this. The work is a task of the mount, so that the mount waits for it before it ends.
 Task<> Unlocking::leaseEnds(InodeId inode) {
     auto deferred = deferred_.extract(inode);
-    if (!deferred) co_return Ok{};
+    if (!deferred) co_return;
     const auto done = std::make_shared<Event>();
     mount_.start(commitDeferred(std::move(deferred.mapped()), done));
     auto waiting = done->wait();
     (void)co_await waiting;
-    co_return Ok{};
 }
 
 Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done) {
@@ -100,11 +97,10 @@ Task<> Unlocking::commitDeferred(Deferred deferred, std::shared_ptr<Event> done)
         const auto written = co_await mount_.vfs.commits.makeDurable(node);
         // Later it would go over what the next program writes under its lock. A program that still has its lock may try again.
         const auto exclusive = [](const FileLock& lock) { return lock.type == LockType::kExclusive; };
-        const bool held = std::ranges::any_of(mount_.client.metadata.locks().of(node->id), exclusive);
+        const bool held = std::ranges::any_of(mount_.client.metadata.locks.of(node->id), exclusive);
         if (!written && !held) co_await mount_.vfs.commits.giveUp(node, written.error());
     }
     done->set();
-    co_return Ok{};
 }
 
 // `locked` is null if the mount has forgotten the file.

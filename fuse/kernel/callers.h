@@ -5,10 +5,23 @@
 #include <sys/types.h>
 #include <optional>
 #include <set>
+#include <string>
+#include <string_view>
 #include <vector>
 #include "core/base/types.h"
 
 namespace skua::fuse::callers {
+
+// A field behind the name in the text of /proc/PID/stat, by its number in proc(5). Empty: it is missing.
+std::string statField(std::string_view stat, std::size_t number);
+
+struct Process {
+    pid_t thread = 0; // the one that was asked about
+    u32 pid = 0;
+    std::string program; // empty: the thread is not visible here
+};
+// Threads may have names of their own, so the name is that of the process.
+Process processOf(pid_t thread);
 
 bool sameGroup(pid_t a, pid_t b); // threads of one process
 bool ended(pid_t pid);

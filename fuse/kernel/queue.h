@@ -43,14 +43,13 @@ public:
         bool takes_privileges = false; // the caller has no CAP_FSETID: setuid and setgid go
         bool statx = false;            // GETATTR, to be answered with an abi::StatxOut
         u64 ino = 0;
-        bool closes = false;           // FLUSH
-        bool writes_back = false;      // a WRITE of pages that were changed through a mapping
-        bool repeatable = false;       // it does no harm if the program makes its call again
-        const char* written = nullptr; // the bytes of a WRITE, if they are not where libfuse says
+        bool closes = false;      // FLUSH
+        bool writes_back = false; // a WRITE of pages that were changed through a mapping
+        bool repeatable = false;  // it does no harm if the program makes its call again
     };
     static const Asked& asked();
     // Calls `reply`, which answers a READ with just these buffers. They must not change, and may be held beyond the call.
-    static int replyWith(const std::vector<Buffer>& buffers, const std::function<int()>& reply);
+    static bool replyWith(const std::vector<Buffer>& buffers, const std::function<bool()>& reply);
 
 private:
     friend Session;
@@ -62,13 +61,6 @@ private:
     // says by itself where it belongs. The kernel counts from 0 and never gets as far as this bit.
     static constexpr u64 kOurs = 1ull << 63;
     static ssize_t reply(u64 unique, iovec* iov, int count);
-    template <auto Member>
-    struct Call final : Completion {
-        explicit Call(Queue& q) : queue(q) {}
-        void complete(int result) override { (queue.*Member)(result); }
-        Queue& queue;
-    };
-
     void hangUp();
     void deviceReady(int);
     void deviceGone(int);
@@ -78,7 +70,6 @@ private:
 
     Session& session_;
     const u16 number_;
-    std::byte* const pool_; // null: no zero-copy
     std::unique_ptr<abi::EntryHeader[]> headers_;
     void* memory_ = nullptr; // of the payloads; used as it is touched
     std::size_t memorySize_ = 0;
@@ -86,9 +77,9 @@ private:
     std::vector<Entry*> toLend_;      // registered or committed at the next prepare()
     std::vector<Entry*> idle_;        // ready for a request from /dev/fuse
     unsigned lent_ = 0, handled_ = 0; // entries that are the kernel's, the file system's
-    bool ended_ = false, polling_ = false, watching_ = false, told_ = false;
-    Call<&Queue::deviceReady> deviceReady_{*this};
-    Call<&Queue::deviceGone> deviceGone_{*this};
+    bool ended_ = false, polling_ = false, watching_ = false;
+    MemberCompletion<Queue, &Queue::deviceReady> deviceReady_{*this};
+    MemberCompletion<Queue, &Queue::deviceGone> deviceGone_{*this};
 };
 
 } // namespace skua::fuse

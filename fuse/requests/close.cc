@@ -1,4 +1,4 @@
-// FLUSH, RELEASE, FSYNC: when what was written becomes everybody's (docs/consistency.md).
+// FLUSH, RELEASE, FSYNC: when what was written becomes everybody's (docs/internals/consistency.md).
 //
 // FLUSH comes with every close of every descriptor, from children who inherited one too. It commits if it
 // comes from the process that opened the file, or if that one has closed it or ended. A new file that is
@@ -32,7 +32,6 @@ Task<> publishUntold(Mount& mount, NodePtr node, std::optional<u64> owner, pid_t
     const vfs::LockCaller caller{0, pid, pid};
     if (owner) (void)co_await releaseLocks(mount.vfs, node, LockKind::kRange, *owner, caller);
     done->set();
-    co_return Ok{};
 }
 
 // A program that was killed waits in its end for this answer, and nothing can interrupt it any more.
@@ -46,7 +45,6 @@ Task<> publishOrLeave(Mount& mount, NodePtr node, std::optional<u64> owner, pid_
         auto waiting = done->wait();
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 Task<Result<>> flush(Mount& mount, Request& request, FileHandle* handle, u64 owner) {
@@ -76,11 +74,6 @@ Task<Result<>> fsync(Mount&, Request& request, FileHandle* handle) {
     co_return Ok{};
 }
 
-} // namespace
-
-void onFlush(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) { serve(req, flush, &handleOf(*fi), fi->lock_owner); }
-void onFsync(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsync, &handleOf(*fi)); }
-
 void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
     FileHandle* handle = &handleOf(*fi);
@@ -88,11 +81,19 @@ void onRelease(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     const bool drop =
         mount.options.drop_on_kill && node->pending() && node->uses.handles() == 1 && callers::killed(handle->opener());
     mount.vfs.accessTimes.closed(node, fi->flags);
-    kernel(node).editors -= handle->edits();
+    mount.openFiles.remove(*handle);
     Task<> release = handle->release(drop);
     delete handle;
     Request(mount, req).ok(); // nobody waits for it
     mount.start(std::move(release));
+}
+
+} // namespace
+
+void addCloseRequests(fuse_lowlevel_ops& ops) {
+    ops.flush = [](fuse_req_t req, fuse_ino_t, fuse_file_info* fi) { serve(req, flush, &handleOf(*fi), fi->lock_owner); };
+    ops.fsync = [](fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsync, &handleOf(*fi)); };
+    ops.release = onRelease;
 }
 
 } // namespace skua::fuse

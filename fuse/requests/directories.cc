@@ -1,4 +1,7 @@
 // OPENDIR, READDIR, READDIRPLUS, RELEASEDIR, FSYNCDIR.
+//
+// Listings bring attributes. With bare names, each later stat would wait for a round trip, or lookups would be answered from an
+// old listing, which would make O_EXCL inexact.
 #include "client/vfs/listing.h"
 #include "fuse/kernel/operations.h"
 #include "fuse/mount.h"
@@ -29,7 +32,7 @@ Task<Result<>> readdir(Mount& mount, Request& request, Listing* listing, u64 off
         const NodePtr known = mount.nodes.find(item.inode);
         const NodePtr taken = plus && (known || mount.nodeLimit.admitsListed()) ? listing->take(item) : nullptr;
         fuse_entry_param e{}; // without a node it is but a name to the kernel
-        e.attr.st_ino = mount.client.metadata.snapshots().shownNumber(known ? known->ino : mount.nodes.inoOf(item.inode));
+        e.attr.st_ino = mount.client.metadata.snapshots.shownNumber(known ? known->ino : mount.nodes.inoOf(item.inode));
         e.attr.st_mode = typeOf(item.inode, item.attributes);
         if (taken) e = mount.entryOf(*taken);
         out.resize(out.size() + n);
@@ -43,24 +46,17 @@ Task<Result<>> readdir(Mount& mount, Request& request, Listing* listing, u64 off
     co_return Ok{};
 }
 
-Task<> closeListing(std::unique_ptr<Listing> listing) { co_return co_await listing->close(); }
+Task<> closeListing(std::unique_ptr<Listing> listing) { co_await listing->close(); }
 
 Task<Result<>> fsyncdir(Mount& mount, Request&, NodePtr dir) { return mount.vfs.names.sync(std::move(dir)); }
-
-} // namespace
 
 void onOpendir(fuse_req_t req, fuse_ino_t ino, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
     auto* listing = new Listing(mount.vfs, mount.nodes.of(ino));
     fi->fh = reinterpret_cast<u64>(listing);
-    if (!Request(mount, req).open(*fi)) mount.start(closeListing(std::unique_ptr<Listing>(listing)));
+    if (!Request(mount, req).reply(fuse_reply_open, fi)) mount.start(closeListing(std::unique_ptr<Listing>(listing)));
 }
-void onReaddir(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
-    serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, false);
-}
-void onReaddirplus(fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
-    serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, true);
-}
+
 void onReleasedir(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Mount& mount = Mount::of(req);
     std::unique_ptr<Listing> listing(listingOf(fi));
@@ -68,6 +64,19 @@ void onReleasedir(fuse_req_t req, fuse_ino_t, fuse_file_info* fi) {
     Request(mount, req).ok(); // nobody waits for it, while a listing whose caller is gone may still wait for its shard
     mount.start(closeListing(std::move(listing)));
 }
-void onFsyncdir(fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsyncdir, listingOf(fi)->node()); }
+
+} // namespace
+
+void addDirectoryRequests(fuse_lowlevel_ops& ops) {
+    ops.opendir = onOpendir;
+    ops.readdir = [](fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
+        serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, false);
+    };
+    ops.readdirplus = [](fuse_req_t req, fuse_ino_t, size_t size, off_t offset, fuse_file_info* fi) {
+        serve(req, readdir, listingOf(fi), static_cast<u64>(offset), size, true);
+    };
+    ops.releasedir = onReleasedir;
+    ops.fsyncdir = [](fuse_req_t req, fuse_ino_t, int, fuse_file_info* fi) { serve(req, fsyncdir, listingOf(fi)->node()); };
+}
 
 } // namespace skua::fuse

@@ -1,9 +1,9 @@
 // Entry: one record of a group's log, and the rows that the host keeps beside a machine's.
 #pragma once
 
+#include "core/cluster/host_messages.h"
 #include "core/net/group.h"
 #include "core/store/table.h"
-#include "raft/messages.h"
 #include "raft/state_machine.h"
 
 namespace skua::raft {
@@ -13,7 +13,7 @@ enum class EntryKind : u8 {
     kCommand = 1, // a request: apply()
     kFormat = 2,  // the group's first: Format
     kMembers = 3, // who is in the group from here on: Members (group_messages.h)
-    kLevel = 4,   // the group's level from here on: LevelRow; only where every member knows it (Replica::raiseLevel)
+    kLevel = 4,   // the group's level from here on: LevelRow; only where every member knows it (Leadership::raiseLevel)
 };
 
 struct Entry {

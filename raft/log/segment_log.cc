@@ -1,6 +1,7 @@
 #include "raft/log/segment_log.h"
 
 #include <fcntl.h>
+#include <fmt/format.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 #include <algorithm>
@@ -32,11 +33,7 @@ void giveBackTail(const std::string& path, u64 used, u64 size) {
 
 } // namespace
 
-std::string SegmentLog::pathOf(u64 segment) const {
-    char name[32];
-    std::snprintf(name, sizeof name, "segment-%012llu", static_cast<unsigned long long>(segment));
-    return dir_ + "/" + name;
-}
+std::string SegmentLog::pathOf(u64 segment) const { return fmt::format("{}/segment-{:012}", dir_, segment); }
 
 // Every block written once: overwriting later changes nothing but data. A spare file has its blocks already.
 Result<int> SegmentLog::makeSegment(const std::string& path, u64 bytes) const {
@@ -115,37 +112,33 @@ Result<std::unique_ptr<SegmentLog>> SegmentLog::open(Ring& ring, Offload& offloa
     } // an open file keeps its room when it is removed
     const Scan& scan = found.scan;
     log->trouble_ = scan.trouble;
-    log->suspects_ = scan.suspect;
     log->writer_.startAfter(found);
     log->noted_ = scan.last_write;
-    const bool sound = !scan.corrupt || options.in_spite_of_damage;
-    if (sound) {
-        // Before it goes, the newest one is another.
-        if (scan.unwritten.contains(extent.newest)) TRY_OK(log->extentFile_.write(log->writer_.extent()));
-        log->removeFiles(log->forget({scan.unwritten.begin(), scan.unwritten.end()}), false);
+    if (scan.corrupt && !options.in_spite_of_damage) {
+        log->failed_ = true; // nothing is appended behind damage: a human looks first
+        return log;
     }
+    // Before it goes, the newest one is another.
+    if (scan.unwritten.contains(extent.newest)) TRY_OK(log->extentFile_.write(log->writer_.extent()));
+    log->removeFiles(log->forget({scan.unwritten.begin(), scan.unwritten.end()}), false);
     const u64 next = found.next;
     log->newBytes_ = options.idle_segment_bytes != 0 ? options.idle_segment_bytes : options.segment_bytes;
     log->opened_ = ring.now();
-    if (sound) {
-        auto made = log->makeSegment(log->pathOf(next), log->newBytes_);
-        if (!made && made.code() == Code::NoSpace) {
-            // Nothing is appended to old ones any more: what they have behind their last record is room.
-            for (const auto& [segment, end] : scan.ends)
-                if (log->writer_.closed().contains(segment)) giveBackTail(log->pathOf(segment), end, options.segment_bytes);
-            made = log->makeSegment(log->pathOf(next), log->newBytes_);
-        }
-        if (!made && made.code() != Code::NoSpace) return made.error();
-        if (made) {
-            log->fd_ = *made;
-            log->writer_.openSegment(next, log->newBytes_);
-        } else { // the first append waits for room
-            log->cramped_ = true;
-            log::error("log has no room for a first segment why=\"{}\"", made.error().message());
-            log->tasks_.spawn(log->prepareNext());
-        }
-    } else {
-        log->failed_ = true; // nothing is appended behind damage: a human looks first
+    auto made = log->makeSegment(log->pathOf(next), log->newBytes_);
+    if (!made && made.code() == Code::NoSpace) {
+        // Nothing is appended to old ones any more: what they have behind their last record is room.
+        for (const auto& [segment, end] : scan.ends)
+            if (log->writer_.closed().contains(segment)) giveBackTail(log->pathOf(segment), end, options.segment_bytes);
+        made = log->makeSegment(log->pathOf(next), log->newBytes_);
+    }
+    if (!made && made.code() != Code::NoSpace) return made.error();
+    if (made) {
+        log->fd_ = *made;
+        log->writer_.openSegment(next, log->newBytes_);
+    } else { // the first append waits for room
+        log->cramped_ = true;
+        log::error("log has no room for a first segment why=\"{}\"", made.error().message());
+        log->tasks_.spawn(log->prepareNext());
     }
     return log;
 }
@@ -184,14 +177,12 @@ Task<> SegmentLog::prepareNext() {
     }
     preparing_ = false;
     prepared_.pulse();
-    co_return Ok{};
 }
 
 Task<> SegmentLog::settled() {
     closing_ = true;
     room_.pulse();
-    auto done = co_await tasks_.all();
-    co_return done;
+    co_await tasks_.all();
 }
 
 Task<Result<>> SegmentLog::nextSegment(const std::vector<RecordToWrite>& records) {
@@ -207,8 +198,7 @@ Task<Result<>> SegmentLog::nextSegment(const std::vector<RecordToWrite>& records
     }
     if (nextFd_ < 0) co_return Error(Code::NoSpace, "the log in " + dir_ + " cannot grow");
     if (fd_ >= 0) retired_.push_back(fd_);
-    fd_ = nextFd_;
-    nextFd_ = -1;
+    fd_ = std::exchange(nextFd_, -1);
     writer_.openSegment(writer_.segment() + 1, nextBytes_);
     opened_ = ring_.now();
     co_return Ok{};
@@ -276,8 +266,7 @@ Task<Result<>> SegmentLog::append(std::vector<RecordToWrite> records) {
         if (ring_.now().value < opened_.value + kLogBusyNs) newBytes_ = options_.segment_bytes;
         tasks_.spawn(prepareNext());
     }
-    auto done = co_await write(std::move(laid));
-    co_return done;
+    co_return co_await write(std::move(laid));
 }
 
 Task<Result<>> SegmentLog::markSynced() {
@@ -316,14 +305,12 @@ Task<> SegmentLog::storeProgress() {
     co_await job;
     storing_.release();
     noting_ = false;
-    co_return Ok{};
 }
 
 Task<Result<>> SegmentLog::begin() {
     if (writer_.begun()) co_return Ok{};
     std::vector<RecordToWrite> nothing;
-    auto done = co_await append(std::move(nothing));
-    co_return done;
+    co_return co_await append(std::move(nothing));
 }
 
 std::vector<u64> SegmentLog::closedSegments() const { return {writer_.closed().begin(), writer_.closed().end()}; }
@@ -356,7 +343,7 @@ void SegmentLog::removeFiles(const std::vector<u64>& segments, bool keep_spare) 
 
 Task<> SegmentLog::drop(std::vector<u64> segments) {
     segments = forget(std::move(segments));
-    if (segments.empty()) co_return Ok{};
+    if (segments.empty()) co_return;
     const Result<> stored = co_await storeExtent();
     // A full disk may refuse even that. The old extent must not stay, because it names segments that go now.
     Result<> removed = Ok{};
@@ -366,13 +353,12 @@ Task<> SegmentLog::drop(std::vector<u64> segments) {
     }
     if (!removed) {
         log::warn("old log segments stay until the next start why=\"{}\"", stored.error().message());
-        co_return Ok{};
+        co_return;
     }
     // Where there is no room, the blocks of one are those of the next one.
     auto job = offload_.run([&, cramped = cramped_] { removeFiles(segments, cramped); });
     co_await job;
     room_.pulse();
-    co_return Ok{};
 }
 
 } // namespace skua::raft

@@ -2,7 +2,7 @@
 //
 //   look through each segment, in pieces ─► where whole writes stand ─► which of them count ─► their records, in order
 //
-// Torn and corrupt are told apart (docs/formats.md): let S be the highest `synced` that any whole write has. A bad
+// Torn and corrupt are told apart (docs/internals/formats.md): let S be the highest `synced` that any whole write has. A bad
 // write with a number up to S was durable: corruption. From the first bad write after S on, everything was never
 // acknowledged: it is cut. A tear leaves bytes that can be read: where the next write would stand and the disk refuses to
 // say, that is corruption too.
@@ -30,7 +30,6 @@ struct Scan {
     u64 synced = 0;     // S
     bool corrupt = false;
     std::string trouble;            // in words, where corrupt
-    std::set<GroupId> suspect;      // groups that may have lost something that was promised
     std::map<GroupId, u64> running; // last running number of each group
     std::map<u64, u64> ends;        // segment -> behind its last whole write
     std::set<u64> used;             // segments with a write that counts

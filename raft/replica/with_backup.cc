@@ -1,7 +1,7 @@
 #include "raft/replica/with_backup.h"
 
 #include "core/base/probe.h"
-#include "core/net/rights.h"
+#include "core/net/security/rights.h"
 #include "core/wire/level.h"
 
 namespace skua::raft {
@@ -16,11 +16,6 @@ constexpr const char* kUnconfirmed =
     "the metadata was restored from a backup, and no block is erased until an administrator runs `skua admin restore --confirm`";
 
 bool isMachines(std::string_view key) { return !key.empty() && key[0] >= kFirstMachineRow; }
-
-template <class Reply>
-std::optional<Answer> said(const Result<Reply>& reply) {
-    return answerOf(reply);
-}
 
 Result<backup::GetLastBackup::Reply> lastBackup(const store::Reader& rows, Time now) {
     TRY_OK(levelAllows(now, levelFor(Feature::kBackupAge)));
@@ -44,7 +39,6 @@ public:
     void propose(std::string body) override { proposeAt({}, std::move(body)); }
     void proposeAt(Wall wall, std::string body) override {
         if (machine_.holds(now_) || !machine_.kept_.empty()) machine_.kept_.emplace_back(wall, std::move(body)); // in their order
-        else if (wall == Wall{}) leader_.propose(std::move(body));
         else leader_.proposeAt(wall, std::move(body));
     }
     void call(GroupId to, std::string body, u64 token) override { leader_.call(to, std::move(body), token); }
@@ -189,9 +183,9 @@ std::optional<Answer> BackedUp::query(const store::Reader& rows, Time now, const
     }
     backup::Request request;
     if (!wire::decode(c.body, request)) return Answer{Error(Code::Invalid, "the request does not decode"), {}};
-    if (const auto* one = std::get_if<backup::TakeRows>(&request)) return said(take(now, *one));
-    if (const auto* one = std::get_if<backup::ReadRows>(&request)) return said(read(rows, now, *one));
-    if (std::holds_alternative<backup::GetLastBackup>(request)) return said(lastBackup(rows, now));
+    if (const auto* one = std::get_if<backup::TakeRows>(&request)) return answerOf(take(now, *one));
+    if (const auto* one = std::get_if<backup::ReadRows>(&request)) return answerOf(read(rows, now, *one));
+    if (std::holds_alternative<backup::GetLastBackup>(request)) return answerOf(lastBackup(rows, now));
     if (!std::holds_alternative<backup::GetRestored>(request)) return Answer{Error(Code::Invalid, "a change is no read"), {}};
     backup::GetRestored::Reply reply;
     const auto row = Restoring::get(rows, {});
@@ -234,8 +228,7 @@ Result<backup::ReadRows::Reply> BackedUp::read(const store::Reader& rows, Time n
         rows.fail(); // it is no answer, and the disk is looked at
         return Error(Code::Io, "rows cannot be read");
     }
-    if (reply.end) taken_.read = now.age; // kept: the answer may be lost
-    return reply;
+    return reply; // The rows are kept at the end, too, because the answer may be lost.
 }
 
 // --- what only a leader does -----------------------------------------------------------------------------------
@@ -266,10 +259,7 @@ void BackedUp::stopped() {
 void BackedUp::lead(const store::Reader& rows, Time now, Leader& leader) {
     if (taken_.rows && now.age.value > taken_.read.value + backup::kUnreadNs) taken_ = {};
     if (holds(now)) return;
-    for (auto& [wall, body] : std::exchange(kept_, {})) {
-        if (wall == Wall{}) leader.propose(std::move(body));
-        else leader.proposeAt(wall, std::move(body));
-    }
+    for (auto& [wall, body] : std::exchange(kept_, {})) leader.proposeAt(wall, std::move(body));
     Gate gate(*this, now, leader);
     if (std::exchange(begins_, false)) {
         restoring_ = false;

@@ -17,24 +17,24 @@ Task<Outcome<std::map<std::string, Wall>>> firstBuckets(Tree& tree, std::string 
     CO_TRY(const Described top, co_await tree.root());
     CO_TRY_OK(tree.need(top, kMayRead));
     std::map<std::string, Wall> first;
-    for (u64 cookie = 0;;) {
-        CO_TRY(const auto some, co_await tree.client.metadata.readDir(top.attributes.inode, cookie, 4096, true));
-        for (const auto& entry : some.entries) {
-            cookie = std::max(cookie, entry.cookie);
+    client::DirectoryPages pages(tree.client.metadata.inodes, top.attributes.inode, client::Detail::kAttributes, 4096);
+    while (!pages.ended()) {
+        CO_TRY(const auto entries, co_await pages.next());
+        for (const auto& entry : entries) {
             if (entry.inode.isDirectory() && entry.attributes && entry.name > after && entry.name.starts_with(prefix) &&
                 isUtf8(entry.name))
                 first[entry.name] = entry.attributes->birth;
             if (first.size() > most) first.erase(std::prev(first.end()));
         }
-        if (some.end || some.entries.empty()) co_return first;
     }
+    co_return first;
 }
 
 } // namespace
 
 Answer listBuckets(Call& call) {
     const Pairs& query = call.request.query;
-    const u64 most = query.has("max-buckets") ? numberOf(query.get("max-buckets")).value_or(0) : kMostBucketsInPage;
+    const u64 most = query.has("max-buckets") ? fromDigits(query.get("max-buckets")).value_or(0) : kMostBucketsInPage;
     const auto after = fromBase64(query.get("continuation-token"));
     if (most < 1 || most > kMostBucketsInPage) co_return Fault(Why::InvalidArgument, "max-buckets must be 1 to 10000.");
     if (!after) co_return Fault(Why::InvalidArgument, "The continuation token is not valid.");

@@ -21,42 +21,11 @@ Response responseWith(const Seal& seal) {
     return response;
 }
 
-Answer storePayload(Call& call, Payload& payload) {
-    CO_TRY(NewObject object, newObjectOf(call.request.bucket, call.request.key, call.request.headers));
-    CO_TRY(const auto length, payload.begin(kLargestObject, tooLarge()));
-    if (!length) co_return noLength();
-    CO_TRY(const auto wanted, checksumAskedFor(call.request.headers));
-    if (wanted) CO_TRY_OK(payload.want(wanted->algorithm));
-    object.size = *length;
-    Spool spool(call, payload, length);
-    CO_TRY_OK(co_await storeObject(call.tree, object, spool));
-    co_return responseWith(payload.seal());
-}
-
-Task<Outcome<UploadInfo>> uploadOf(Call& call) {
-    return findUpload(call.tree, call.request.bucket, call.request.key, call.request.query.get("uploadId"), 0, 0);
-}
-
-Answer storePayloadAsPart(Call& call, Payload& payload) {
-    CO_TRY(const u32 number, partNumberOf(call.request));
-    CO_TRY(const auto length, payload.begin(kLargestPart, partTooLarge()));
-    if (!length) co_return noLength();
-    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
-    if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(payload.want(wanted->algorithm));
-    Spool spool(call, payload, length);
-    CO_TRY_OK(co_await storePart(call.tree, upload, number, *length, spool));
-    co_return responseWith(payload.seal());
-}
-
-// The bytes of another object. `co_await settle()` before it is destroyed.
-class Copy final : public Upload {
+// The bytes of another object.
+class Copy final : public SummedUpload {
 public:
-    Copy(Call& call, Object& from, Range range, std::optional<Checksum> checksum)
-        : call_(call), from_(from), sums_(call.helpers), rest_(range), told_(call.tree.client.clock.now()) {
-        if (checksum) seal_.checksum = Checksum{checksum->algorithm, {}};
-        sums_.want(Algorithm::kMd5);
-        if (seal_.checksum) sums_.want(seal_.checksum->algorithm);
-    }
+    Copy(Call& call, Object& from, Range range)
+        : SummedUpload(call), from_(from), rest_(range), told_(call.tree.client.clock.now()) {}
     Task<Outcome<Buffer>> next() override {
         if (const Monotonic now = call_.tree.client.clock.now(); now.value - told_.value > kBlankEvery) {
             told_ = now;
@@ -67,27 +36,20 @@ public:
             pieces_.assign(more.rbegin(), more.rend());
         }
         if (pieces_.empty()) {
-            auto digests = co_await sums_.digests();
-            seal_.etag = Seal::ofMd5(digests[Algorithm::kMd5]).etag;
-            if (seal_.checksum) seal_.checksum->digest = digests[seal_.checksum->algorithm];
+            CO_TRY_OK(co_await finish());
             co_return Buffer();
         }
         const Buffer piece = pieces_.back();
         pieces_.pop_back();
-        co_await sums_.add(piece);
+        co_await add(piece);
         co_return piece;
     }
-    Seal seal() const override { return seal_; }
-    Task<> settle() { return sums_.settle(); }
 
 private:
-    Call& call_;
     Object& from_;
-    Sums sums_;
     Range rest_;
     Monotonic told_;
     std::vector<Buffer> pieces_; // the next one is last
-    Seal seal_;
 };
 
 // The header is written like the target of a request.
@@ -117,7 +79,7 @@ Outcome<Range> rangeToCopy(const Request& request, u64 size) {
     const auto header = request.headers.find("x-amz-copy-source-range");
     if (!header) return Range{0, size};
     const auto ends = splitAt(header->starts_with("bytes=") ? std::string_view(*header).substr(6) : "", '-');
-    const auto first = numberOf(ends.front()), last = numberOf(ends.back());
+    const auto first = fromDigits(ends.front()), last = fromDigits(ends.back());
     if (ends.size() != 2 || !first || !last || *first > *last)
         return Fault(Why::InvalidArgument, "x-amz-copy-source-range must be bytes=FIRST-LAST.");
     if (*last >= size) return Fault(Why::InvalidRange, "The range ends after the source's " + std::to_string(size) + " bytes.");
@@ -127,8 +89,7 @@ Outcome<Range> rangeToCopy(const Request& request, u64 size) {
 Response resultOfCopy(const Seal& seal, Wall modified, std::string_view root = "CopyObjectResult") {
     Xml xml(root);
     xml.add("LastModified", isoDate(modified.value / kSecond)).add("ETag", seal.etag);
-    const std::string name = seal.checksum ? "Checksum" + seal.checksum->name() : "";
-    if (seal.checksum) xml.add(name, seal.checksum->text());
+    if (seal.checksum) xml.add(seal.checksum->element(), seal.checksum->text());
     if (seal.checksum && root == "CopyObjectResult") xml.add("ChecksumType", seal.checksum->type());
     return xml.response();
 }
@@ -144,28 +105,36 @@ Outcome<NewObject> newObjectOf(const std::string& bucket, const std::string& key
 }
 
 Outcome<u32> partNumberOf(const Request& request) {
-    const u64 number = numberOf(request.query.get("partNumber")).value_or(0);
+    const u64 number = fromDigits(request.query.get("partNumber")).value_or(0);
     if (number < 1 || number > client::kMostParts) return Fault(Why::InvalidArgument, "partNumber must be 1 to 10000.");
     return static_cast<u32>(number);
 }
 
 Answer uploadPart(Call& call) {
     Payload payload(call);
-    const Outcome<Response> response = co_await storePayloadAsPart(call, payload);
+    CO_TRY(const u32 number, partNumberOf(call.request));
+    CO_TRY(const auto length, payload.begin(kLargestPart, partTooLarge()));
+    if (!length) co_return noLength();
+    CO_TRY(const UploadInfo upload, co_await findUpload(call.tree, call.request));
+    if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(payload.want(wanted->algorithm));
+    Spool spool(call, payload, length);
+    const Outcome<> stored = co_await storePart(call.tree, upload, number, *length, spool);
     co_await payload.settle();
-    co_return response;
+    CO_TRY_OK(stored);
+    co_return responseWith(payload.seal());
 }
 
 Answer uploadPartCopy(Call& call) {
     CO_TRY(const u32 number, partNumberOf(call.request));
     CO_TRY(const Request source, sourceOf(call.request));
-    CO_TRY(const UploadInfo upload, co_await uploadOf(call));
+    CO_TRY(const UploadInfo upload, co_await findUpload(call.tree, call.request));
     CO_TRY(Object from, co_await openSource(call, source));
     CO_TRY(const Range range, rangeToCopy(call.request, from.size()));
     if (range.length > kLargestPart) co_return partTooLarge();
     CO_TRY_OK(co_await call.reserve(range.length));
     if (from.reader) from.reader->setReadAhead(range.length / 2);
-    Copy copy(call, from, range, checksumWantedFor(upload));
+    Copy copy(call, from, range);
+    if (const auto wanted = checksumWantedFor(upload)) CO_TRY_OK(copy.want(wanted->algorithm));
     Spool spool(call, copy, range.length);
     const Outcome<> stored = co_await storePart(call.tree, upload, number, range.length, spool);
     co_await copy.settle();
@@ -175,9 +144,14 @@ Answer uploadPartCopy(Call& call) {
 
 Answer putObject(Call& call) {
     Payload payload(call);
-    const Outcome<Response> response = co_await storePayload(call, payload);
-    co_await payload.settle();
-    co_return response;
+    CO_TRY(NewObject object, newObjectOf(call.request.bucket, call.request.key, call.request.headers));
+    CO_TRY(const auto length, payload.begin(kLargestObject, tooLarge()));
+    if (!length) co_return noLength();
+    CO_TRY(const auto wanted, checksumAskedFor(call.request.headers));
+    if (wanted) CO_TRY_OK(payload.want(wanted->algorithm));
+    object.size = *length;
+    CO_TRY_OK(co_await spoolObject(call, object, payload, length));
+    co_return responseWith(payload.seal());
 }
 
 Answer copyObject(Call& call) {
@@ -207,12 +181,10 @@ Answer copyObject(Call& call) {
         co_return resultOfCopy(from.seal, now.mtime);
     }
     CO_TRY_OK(co_await call.reserve(object.size));
-    Copy copy(call, from, {0, object.size}, checksum ? checksum : from.seal.checksum);
-    Spool spool(call, copy, object.size);
-    const Outcome<Attributes> made = co_await storeObject(call.tree, object, spool);
-    co_await copy.settle();
-    CO_TRY_OK(made);
-    co_return resultOfCopy(copy.seal(), made->mtime);
+    Copy copy(call, from, {0, object.size});
+    if (const auto& wanted = checksum ? checksum : from.seal.checksum) CO_TRY_OK(copy.want(wanted->algorithm));
+    CO_TRY(const Attributes made, co_await spoolObject(call, object, copy, object.size));
+    co_return resultOfCopy(copy.seal(), made.mtime);
 }
 
 } // namespace skua::s3

@@ -4,7 +4,7 @@
 #include "client/admin/keys.h"
 #include "client/admin/s3_secret.h"
 #include "core/base/random.h"
-#include "s3/server/room.h"
+#include "s3/ops/room.h"
 
 namespace skua::s3 {
 
@@ -108,7 +108,6 @@ Task<> Accounts::endUnusedSince(Monotonic since) {
         co_await account->pool.stop();
         co_await account->client.stopped();
     }
-    co_return Ok{};
 }
 
 Task<> Accounts::endIdle() {

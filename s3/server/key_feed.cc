@@ -31,7 +31,7 @@ void KeyFeed::readKeyFile() {
 Task<Result<>> KeyFeed::ask() {
     const net::KeyVersion before = gate_.list().version;
     const registry::GetKeys request{before};
-    auto changes = co_await process_.client().metadata.caller().query(kRegistryGroup, request);
+    auto changes = co_await process_.client().metadata.caller.query(kRegistryGroup, request);
     if (!changes || !keys_.find(gate_.list().settings.generation)) readKeyFile();
     if (!changes) co_return changes.error();
     gate_.install(std::move(*changes));
@@ -48,32 +48,25 @@ Task<Result<>> KeyFeed::ask() {
 }
 
 Task<> KeyFeed::run() {
-    while (!stopping_) {
+    while (!wake_.isSet()) {
         wanted_ = false;
         begun_++;
         const Result<> asked = co_await ask();
         ended_++;
         const std::string trouble = asked ? "" : "The gateway cannot follow the list of keys: " + asked.error().message() + ".";
-        if (std::exchange(trouble_, trouble) != trouble && !asked && !stopping_)
+        if (std::exchange(trouble_, trouble) != trouble && !asked && !wake_.isSet())
             log::warn("keys not followed why=\"{}\"", asked.error().message());
         co_await sleepFor(process_.ring(), kLeastPause);
-        if (wanted_ || stopping_) continue;
+        if (wanted_) continue;
         auto due = wake_.wait(process_.ring(), kAskEvery);
         (void)co_await due;
     }
-    co_return Ok{};
-}
-
-void KeyFeed::stop() {
-    stopping_ = true;
-    wake_.set();
 }
 
 Task<> KeyFeed::refresh(Clock& clock) {
     const u64 earlier = begun_, until = clock.now().value + kRefreshWithin;
     if (!wanted_.exchange(true)) process_.ring().post([this] { wake_.pulse(); });
     while (ended_ <= earlier && clock.now().value < until) co_await sleepFor(clock, kLookEvery);
-    co_return Ok{};
 }
 
 } // namespace skua::s3

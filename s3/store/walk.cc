@@ -1,6 +1,7 @@
 #include "s3/store/walk.h"
 
 #include "core/async/sync.h"
+#include "core/wire/key.h"
 #include "s3/protocol/text.h"
 #include "s3/store/objects.h"
 
@@ -13,10 +14,8 @@ constexpr u32 kLeastAsked = 16, kProbed = 16;
 
 // The least text that is greater than all that begin with `text`. No key has the byte 0xff.
 std::string beyond(std::string text) {
-    while (text.ends_with('\xff')) text.pop_back();
-    if (text.empty()) return "\xff";
-    text.back() = static_cast<char>(static_cast<u8>(text.back()) + 1);
-    return text;
+    std::string after = wire::afterPrefix(std::move(text));
+    return after.empty() ? "\xff" : after;
 }
 
 class Walk {
@@ -72,7 +71,7 @@ Task<Outcome<bool>> Walk::hasKey(Described dir, std::size_t depth) {
     if (kindOf(dir) != Kind::kImplicit) co_return true;
     if (own.entries == 0) co_return false;
     directories_++;
-    const auto some = co_await tree_.client.metadata.readDir(own.inode, 0, kProbed);
+    const auto some = co_await tree_.client.metadata.inodes.readDir(own.inode, 0, kProbed);
     if (some.code() == Code::NotFound) co_return false;
     CO_TRY_OK(some);
     for (const auto& listed : some->entries) {
@@ -92,11 +91,10 @@ Task<> Walk::describe(Entry& entry, Outcome<>& outcome) {
         if (described) entry.inode = *described;
         else if (described.code() != Code::NotFound) outcome = described.error();
     }
-    if (!entry.inode || !entry.id.isDirectory() || !page_.rolledUp(entry.key)) co_return Ok{};
+    if (!entry.inode || !entry.id.isDirectory() || !page_.rolledUp(entry.key)) co_return;
     const auto found = co_await hasKey(*entry.inode, 0);
     if (found) entry.has_key = *found;
     else outcome = found.error();
-    co_return Ok{};
 }
 
 Task<> Walk::fetch(Entry& dir, Outcome<>& outcome) {
@@ -108,7 +106,6 @@ Task<> Walk::fetch(Entry& dir, Outcome<>& outcome) {
     if (reply) dir.first = std::move(*reply);
     else if (reply.code() == Code::NotFound) dir.first.emplace().end = true;
     else outcome = reply.error();
-    co_return Ok{};
 }
 
 Task<Outcome<>> Walk::visit(Entry& entry) {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <map>
+#include <utility>
 #include "core/base/probe.h"
-#include "core/data/receipt.h"
 #include "shard/names/expiry.h"
 
 namespace skua::shard::reservations {
@@ -13,8 +13,6 @@ constexpr u64 kSlack = kMinute; // a use within it after the last writes no row
 constexpr u32 kUsedPerStep = 256;
 
 std::string show(ReservationId id) { return "reservation " + std::to_string(id.value); }
-
-u64 livesFor(const ReservationRow& row) { return row.seconds ? row.seconds * kSecond : kReservedFor; }
 
 void prolong(Context& ctx, ReservationId id, ReservationRow& row) {
     const u64 until = ctx.now.age.value + livesFor(row);
@@ -36,6 +34,14 @@ bool markUsed(Context& ctx, ReservationId id, const ReservationRow& row, u64 cou
     return true;
 }
 
+// Marks a block as used in `words`, which has the rows of Used that were read so far. False: it was.
+bool markBlock(const store::Reader& rows, ReservationId id, ContentId content, u32 n, std::map<u32, u64>& words) {
+    const auto [word, unread] = words.try_emplace(n / 64);
+    if (unread) word->second = Used::get(rows, {id, content, n / 64}).value_or(UsedRow{}).bits;
+    const u64 bit = u64{1} << n % 64;
+    return (std::exchange(word->second, word->second | bit) & bit) == 0;
+}
+
 // Whatever is used of a content of the reservation's own, its id is: nobody may begin it anew.
 void putUsed(Context& ctx, ReservationId id, ContentId content, const std::map<u32, u64>& words) {
     if (words.empty()) return;
@@ -46,38 +52,6 @@ void putUsed(Context& ctx, ReservationId id, ContentId content, const std::map<u
 }
 
 } // namespace
-
-Result<> admitMore(const Reading& r) {
-    if (r.now.has(Feature::kManyReservations)) return Ok{};
-    if (Counters::get(r.rows, {}).value_or(CounterRow{}).last_reservation < kLastCounted) return Ok{};
-    return Error(Code::NoSpace, "shard " + std::to_string(r.config.shard.value) +
-                                    " has given all reservations that the cluster's level allows, and takes no new files: "
-                                    "`skua admin upgrade` says how to raise the level");
-}
-
-Result<ReserveIds::Reply> make(Context& ctx, const ReserveIds& op) {
-    const u32 count = op.count;
-    if (count == 0 || count > kMostIds) return Error(Code::Invalid, "a reservation is of 1..10000 ids");
-    CounterRow counters = Counters::get(ctx.rows, {}).value_or(CounterRow{});
-    // Before that level every replica does what release 2 does, to the last number.
-    const bool counted = !ctx.now.has(Feature::kManyReservations) || counters.last_reservation < kLastCounted;
-    if ((counted && counters.last_reservation == ~u32{0}) || counters.last_id + count > InodeId::kMaxCounter)
-        return Error(Code::NoSpace, "this shard has given all its ids");
-    const u64 first = counters.last_id + 1;
-    const ReservationId id = counted ? ReservationId{++counters.last_reservation} : calledAfter(first);
-    counters.last_id += count;
-    Counters::put(ctx.rows, {}, counters);
-    ReservationRow row{ctx.client, first, count, {}, 0};
-    if (op.seconds != 0 && op.seconds < kReservedFor / kSecond) row.seconds = std::max(op.seconds, kShortestReservation);
-    const Age until = row.until = Age{ctx.now.age.value + livesFor(row)};
-    Reservations::put(ctx.rows, {id}, row);
-    expiry::file(ctx, Due::at(until), ExpiryKind::kReservation, id.value);
-    // Replicas store this answer, and during a rotation they may use different keys.
-    if (ctx.now.has(Feature::kVolumes))
-        return ReserveIds::Reply{id, first, count, {}, ctx.now.has(Feature::kCheckedParity) ? ctx.now.level : 0};
-    const ContentId of_first = ContentId::make(first, ctx.config.shard);
-    return ReserveIds::Reply{id, first, count, readKeyOf(ctx.keys.readKeyKey(), of_first)};
-}
 
 Result<ReservationRow> ownedBy(const store::Reader& rows, ClientId client, ReservationId id) {
     const auto row = Reservations::get(rows, {id});
@@ -115,19 +89,10 @@ Result<> useContent(Context& ctx, ReservationId id, const ReservationRow& row, C
 
 Result<> useBlocks(Context& ctx, ReservationId id, ContentId content, const std::vector<BlockId>& blocks) {
     std::map<u32, u64> words;
-    for (const BlockId& b : blocks) {
-        const u32 word = b.n / 64;
-        auto at = words.find(word);
-        if (at == words.end()) {
-            const auto row = Used::get(ctx.rows, {id, content, word});
-            at = words.emplace(word, row ? row->bits : 0).first;
-        }
-        const u64 bit = u64{1} << b.n % 64;
-        if (at->second & bit)
+    for (const BlockId& b : blocks)
+        if (!markBlock(ctx.rows, id, content, b.n, words))
             return Error(Code::Invalid,
                          "block " + std::to_string(b.n) + " of " + show(id) + " was used before: write it under a new id");
-        at->second |= bit;
-    }
     putUsed(ctx, id, content, words);
     return Ok{};
 }
@@ -136,19 +101,8 @@ std::vector<BlockRef> useTheRest(Context& ctx, ReservationId id, ContentId conte
     std::vector<BlockRef> rest;
     std::map<u32, u64> words;
     for (const BlockRef& b : blocks) {
-        const u32 word = b.id.n / 64;
-        auto at = words.find(word);
-        if (at == words.end()) {
-            const auto row = Used::get(ctx.rows, {id, content, word});
-            at = words.emplace(word, row ? row->bits : 0).first;
-        }
-        const u64 bit = u64{1} << b.id.n % 64;
-        if (at->second & bit) {
-            PROBE("blocks are abandoned that were committed");
-            continue;
-        }
-        at->second |= bit;
-        rest.push_back(b);
+        if (markBlock(ctx.rows, id, content, b.id.n, words)) rest.push_back(b);
+        else PROBE("blocks are abandoned that were committed");
     }
     // From level 6 on, the content can still be committed with other blocks: a writer abandons the spans that it has moved.
     if (!ctx.now.has(Feature::kUncommittedMoves)) putUsed(ctx, id, content, words);
@@ -157,47 +111,22 @@ std::vector<BlockRef> useTheRest(Context& ctx, ReservationId id, ContentId conte
     return rest;
 }
 
-namespace {
-
-// What it had used; the row itself is gone, so nobody can use any of it again.
 void forgetUsed(Context& ctx, ReservationId id) {
-    std::vector<UsedKey> gone;
-    Used::scan(ctx.rows, id, [&](const UsedKey& key, const UsedRow&) {
-        gone.push_back(key);
-        return gone.size() < kUsedPerStep;
-    });
-    for (const UsedKey& key : gone) Used::erase(ctx.rows, key);
-    std::vector<UsedIdsKey> ids; // bounded by kMostIds
-    UsedIds::scan(ctx.rows, id, [&](const UsedIdsKey& key, const UsedIdsRow&) {
-        ids.push_back(key);
-        return true;
-    });
-    for (const UsedIdsKey& key : ids) UsedIds::erase(ctx.rows, key);
-    if (gone.size() == kUsedPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kUsedIds, id.value);
+    const std::size_t gone = eraseRows<Used>(ctx.rows, id, kUsedPerStep);
+    eraseRows<UsedIds>(ctx.rows, id); // bounded by kMostIds
+    if (gone == kUsedPerStep) expiry::file(ctx, Due::at(ctx.now.age), ExpiryKind::kUsedIds, id.value);
 }
 
-} // namespace
-} // namespace skua::shard::reservations
-
-namespace skua::shard::expiry {
-
-template <>
-void expire<ExpiryKind::kReservation>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    const ReservationId id{key.id};
+void expire(Context& ctx, ReservationId id) {
     const auto row = Reservations::get(ctx.rows, {id});
     if (!row) return;
     if (row->until > ctx.now.age) {
         PROBE("a reservation that was used meanwhile does not end yet");
-        file(ctx, Due::at(row->until), ExpiryKind::kReservation, id.value);
+        expiry::file(ctx, Due::at(row->until), ExpiryKind::kReservation, id.value);
         return;
     }
     Reservations::erase(ctx.rows, {id});
-    reservations::forgetUsed(ctx, id);
+    forgetUsed(ctx, id);
 }
 
-template <>
-void expire<ExpiryKind::kUsedIds>(Context& ctx, const ExpiryKey& key, const Expiry&) {
-    reservations::forgetUsed(ctx, {key.id});
-}
-
-} // namespace skua::shard::expiry
+} // namespace skua::shard::reservations

@@ -125,8 +125,7 @@ void Repairs::beginSurvey(const store::Reader& rows, const Disks& disks, Age now
     crowding_.surveyBegins(services_);
     surveying_ = true;
     began_ = now;
-    content_ = {};
-    offset_ = 0;
+    cursor_ = {};
     found_ = {};
 }
 
@@ -148,27 +147,13 @@ void Repairs::look(const store::Reader& rows, const Disks& disks, Age now) {
         beginSurvey(rows, disks, now);
     }
     std::size_t spans = 0;
-    const Candidates next = services_.empty() ? Candidates{} : contentsOn(rows, services_, content_, step_);
-    for (const ContentId content : next.contents) {
-        bool whole = true;
-        SpanRows::scan(
-            rows, ContentPrefix{content},
-            [&](const SpanKey& key, const SpanRecord& span) {
-                if (spans++ == step_) {
-                    content_ = content;
-                    offset_ = key.offset;
-                    whole = false;
-                    return false;
-                }
-                note(content, span, disks, found_);
-                return true;
-            },
-            SpanKey{content, content == content_ ? offset_ : 0});
-        if (!whole) return;
-    }
-    if (next.more_after) {
-        content_ = {next.more_after->value + 1};
-        offset_ = 0;
+    const auto visit = [&](const SpanKey& key, const SpanRecord& span) {
+        if (spans++ == step_) return false;
+        note(key.content, span, disks, found_);
+        return true;
+    };
+    if (const auto next = walkSpansOn(rows, services_, cursor_, step_, visit)) {
+        cursor_ = *next;
         return;
     }
     surveying_ = false;
@@ -198,7 +183,7 @@ void Repairs::note(ContentId content, const SpanRecord& span, const Disks& disks
         return;
     }
     tally.spans++;
-    const Place place{content, span.offset};
+    const SpanKey place{content, span.offset};
     if (const auto task = underWay_.find(place); task != underWay_.end()) {
         if (task->second.from.value == 0) return;
         underWay_.erase(task); // repair does not wait for a move, which lasts kMoveNs if its server has died
@@ -211,15 +196,15 @@ void Repairs::note(ContentId content, const SpanRecord& span, const Disks& disks
 
 // Others may do what was not done in time.
 void Repairs::endLate(const store::Reader& rows, const Disks& disks, Age now) {
-    std::vector<Place> late;
+    std::vector<SpanKey> late;
     for (const auto& [place, task] : underWay_)
         if (task.until <= now) late.push_back(place);
-    for (const Place& place : late) {
+    for (const SpanKey& place : late) {
         PROBE("a repair was not done in time");
         underWay_.erase(place);
         if (overdue_.size() < kMostQueued) overdue_.insert(place);
         Tally counted; // it is in `known_`
-        if (const auto span = SpanRows::get(rows, {place.content, place.offset})) note(place.content, *span, disks, counted);
+        if (const auto span = SpanRows::get(rows, place)) note(place.content, *span, disks, counted);
     }
 }
 
@@ -236,12 +221,12 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
     std::vector<Queued> again;
     for (auto level = queue_.begin(); level != queue_.end() && out.size() < most;) {
         const u8 spare = level->first;
-        Place& passed = passed_[{taker.service, spare}];
+        SpanKey& passed = passed_[{taker.service, spare}];
         auto at = queue_.lower_bound({spare, passed});
         std::size_t tried = 0;
         while (at != queue_.end() && at->first == spare && tried++ < kTried && out.size() < most) {
-            const Place place = at->second;
-            const auto span = SpanRows::get(rows, {place.content, place.offset});
+            const SpanKey place = at->second;
+            const auto span = SpanRows::get(rows, place);
             const Damage damage = span ? damageOf(*span, disks) : Damage{};
             if (!damage.needsRepair() || !damage.readable(*span) || damage.spare(*span) != spare) {
                 at = queue_.erase(at);
@@ -258,11 +243,11 @@ void Repairs::giveTo(const store::Reader& rows, const Disks& disks, const Repair
                       whyOf(span->blocks[*index], disks));
             at = queue_.erase(at);
             overdue_.erase(place);
-            underWay_[place] = {taker.service, Age{now.value + kTaskNs}, {}};
+            underWay_[place] = {Age{now.value + kTaskNs}, {}};
             out.push_back({place.content, *span, *index, taker.service});
         }
         const bool end = at == queue_.end() || at->first != spare;
-        passed = end ? Place{} : at->second;
+        passed = end ? SpanKey{} : at->second;
         level = queue_.upper_bound({spare, {{~u64{0}}, ~u64{0}}});
     }
     queue_.insert(again.begin(), again.end());

@@ -70,14 +70,8 @@ public:
     void fill(GetMoves::Reply& reply, Age now);
 
 private:
-    struct Place { // of a span
-        ContentId content;
-        u64 offset = 0;
-        friend auto operator<=>(const Place&, const Place&) = default;
-    };
-    using Queued = std::pair<u8, Place>; // how many more blocks the span can lose; where it is
+    using Queued = std::pair<u8, SpanKey>; // how many more blocks the span can lose; where it is
     struct Task {
-        BlockServiceId by;
         Age until;
         BlockServiceId from; // 0: a repair; else a healthy block moves
     };
@@ -97,29 +91,33 @@ private:
     void giveTo(const store::Reader& rows, const Disks& disks, const RepairTaker& taker, Age now, std::vector<Repair>& out);
 
     struct MoveCursor {
-        Place next;
+        SpanKey next;
         Age again; // all was looked at: not before this time
     };
     struct Rest { // of blocks that moved away
         Age until;
         u64 bytes = 0;
     };
+    struct MoveSearch { // of one request
+        Age now;
+        std::size_t spans_left = 0; // that may still be looked at
+        std::vector<Repair>& moves;
+    };
     bool mayMove(const store::Reader& rows, Age now);
-    bool moveOne(const store::Reader& rows, const Disks& disks, const MoveTaker& taker, const MoveSource& from, Age now,
-                 std::size_t& looks, std::vector<Repair>& out);
+    bool moveOne(const store::Reader& rows, const Disks& disks, const MoveTaker& taker, const MoveSource& from,
+                 MoveSearch& search);
     void moved(const SpanRecord& span, BlockServiceId from, Age now);
 
     Crowding crowding_;
     std::set<Queued> queue_;
-    std::map<Place, Task> underWay_;
-    std::set<Place> overdue_; // queued again because a disk did not finish them: any class may take them
-    std::map<std::pair<BlockServiceId, u8>, Place> passed_; // what a disk could not take is not shown to it again at once
-    Tally known_, found_;                                   // by the last whole survey, and by the one that is under way
+    std::map<SpanKey, Task> underWay_;
+    std::set<SpanKey> overdue_; // queued again because a disk did not finish them: any class may take them
+    std::map<std::pair<BlockServiceId, u8>, SpanKey> passed_; // what a disk could not take is not shown to it again at once
+    Tally known_, found_;                                     // by the last whole survey, and by the one that is under way
     bool complete_ = false, surveying_ = false;
     u64 changes_ = 0; // of the disks, that the survey knows
     std::set<BlockServiceId> services_;
-    ContentId content_;
-    u64 offset_ = 0;
+    SpanKey cursor_;       // where the survey continues
     std::size_t step_ = 0; // spans in one look
     Age began_, ended_, next_, looked_;
     Rate spans_, bytes_;

@@ -2,7 +2,7 @@
 """Figures with their bounds, as ratios against a baseline taken in the same run (`make bench`).
 
 Ours and the baseline alternate five times; medians and spread are printed and written to build/bench.json:
-[{name, value, unit, bound, holds}]. Runs alone (a lock), in a scratch directory. --record writes docs/benchmarks.md's
+[{name, value, unit, bound, holds}]. Runs alone (a lock), in a scratch directory. --record writes docs/reference/benchmarks.md's
 tables anew; nothing else touches docs/. --quick: one round of small sizes, to see that it works.
 """
 import argparse, calendar, fcntl, json, os, re, resource, statistics, subprocess, sys, time
@@ -12,7 +12,7 @@ parser = argparse.ArgumentParser()
 parser.add_argument("--build", default="build/release")
 parser.add_argument("--record", action="store_true")
 parser.add_argument("--quick", action="store_true")
-PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "names", "writes", "loops", "zero-copy", "tls", "keys", "s3", "snapshots", "programs", "idle", "growth", "sim"]
+PARTS = ["main", "large", "random", "space", "meta", "up", "memory", "replicas", "failover", "restart", "repair", "small", "names", "writes", "loops", "tls", "keys", "s3", "snapshots", "programs", "idle", "growth", "sim"]
 parser.add_argument("--only", default="", help="comma list of: " + ", ".join(PARTS))
 args = parser.parse_args()
 os.environ["SKUA_BUILD"] = os.path.abspath(args.build)
@@ -304,8 +304,6 @@ def main():
         old_names.bench(record, args.quick)
     if "loops" in only:
         loops.bench(record, args.quick)
-    if "zero-copy" in only:
-        large_files.bench_zero_copy(record, args.quick)
     if "tls" in only:
         encryption.bench(record, args.quick)
     if "keys" in only:
@@ -331,7 +329,7 @@ def main():
     with open(os.path.join(ROOT, "build/bench.json"), "w") as f:
         json.dump(results, f, indent=1)
     if args.record:
-        page = os.path.join(ROOT, "docs/benchmarks.md")
+        page = os.path.join(ROOT, "docs/reference/benchmarks.md")
         text = open(page).read()
         stamp = time.strftime("%Y-%m-%d") + ", " + subprocess.run(["git", "rev-parse", "--short", "HEAD"], cwd=ROOT, capture_output=True, text=True).stdout.strip()
         stamp += f", with {stolen:.0f} % CPU steal"

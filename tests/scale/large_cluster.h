@@ -1,9 +1,9 @@
-// The cluster that `make scale` simulates, and the parts of the simulation. docs/scale.md explains the models.
+// The cluster that `make scale` simulates, and the parts of the simulation. docs/reference/benchmarks.md explains the models.
 #pragma once
 
 #include <nlohmann/json.hpp>
+#include "core/cluster/registry_messages.h"
 #include "core/data/placement.h"
-#include "registry/messages.h"
 
 namespace skua::scale {
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Breaks a copy of the tree in one way after the other; the simulator must notice, within 500 seeds.
 
-    python3 tests/sim/mutations.py [NAME...]      make test-long SUITES=mutations      (docs/testing.md lists the bugs)
+    python3 tests/sim/mutations.py [NAME...]      make test-long SUITES=mutations
 
 A line of the table: name, edits (file, text, what it becomes; the first place, however it is laid out), and where the simulator cannot be
 lucky enough a unit test that must fail instead: of the 16 that the project has promised to find (all but EXTRA) for two at most. If a text is
@@ -13,7 +13,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 COPY = os.path.join(ROOT, "build/mutations")
 SEEDS, FROM = int(os.environ.get("SEEDS", "500")), int(os.environ.get("FROM", "1"))
 GROUP, VOTE, LEAD, HEAD = "raft/consensus/group.cc", "raft/consensus/group_vote.cc", "raft/consensus/group_lead.cc", "raft/consensus/group.h"
-BLOCKS, REPAIRS = "shard/content/contents_blocks.cc", "shard/repair/repairs.cc"
+BLOCKS, REPAIRS = "shard/ops/replace_block.cc", "shard/repair/repairs.cc"
 SESSION, BATCH = "client/meta/lease_session.cc", "shard/ops/commit_batch.cc"
 GUARD, INTRUDER = "shard/access/guard.cc", "intruder_test:Seeds/Intruder.*"
 SNAPSHOTS = "snapshots_test:"
@@ -25,7 +25,7 @@ MUTATIONS = [
                                   (GROUP, "const Index limit = std::min(commit_, durable_);", "const Index limit = commit_;"),
                                   (HEAD, "handedOut_ < std::min(commit_, durable_)", "handedOut_ < commit_")], None),
     ("a follower acknowledges before persisting", [(GROUP, "std::max(voteWrite_, writeOf(match))", "0")], None),
-    ("forget an answer", [("raft/replica/remembered.cc", "if (first) Answers::add(t, key, stored);",
+    ("forget an answer", [("raft/rows/remembered.cc", "if (first) Answers::add(t, key, stored);",
                            "if (!stored.pending) Answers::erase(t, key); else if (first) Answers::add(t, key, stored);")], None),
     ("one request's answer is given to another", [("raft/replica/requests.cc", "byRequest_.find({entry.client, entry.request}); entry.client.value != 0 && at != byRequest_.end()",
                                                    "byRequest_.lower_bound({entry.client, {}}); entry.client.value != 0 && at != byRequest_.end() && at->first.first == entry.client")], None),
@@ -36,11 +36,11 @@ MUTATIONS = [
                                     (GROUP, "    CHECK(i >= commit_);\n", ""), (GROUP, "CHECK(commit_ <= log_.last() && durable_ <= log_.last() && handedOut_ <= commit_);", "")], None),
     ("install an older snapshot", [(GROUP, "if (s.base.index <= commit_ && !(needsRows_ && s.base.index >= handedOut_)) {", "if (false) {"),
                                    (GROUP, "if (base.index <= commit_ && base.index < log_.base().index) return;", ""), (GROUP, "if (base.index <= commit_ || leads()) return;", "if (leads()) return;")], "group_lead_test:GroupTest.AnOlderSnapshotIsRefused"),
-    ("apply depends on the binary", [("raft/replica/replica_rows.cc", "true, level_}, command", "true, kLevel}, command")], None),
+    ("apply depends on the binary", [("raft/rows/replica_rows.cc", "true, level_}, command", "true, kLevel}, command")], None),
     ("apply twice after a restart", [(GROUP, "handedOut_(rows.index),", "handedOut_(log_.has(rows.index) ? Index{rows.index.value - 1} : rows.index),")], None),
     ("take corruption for a tear", [("raft/log/segment_scan.cc", "return scan_.last_write + 1 > scan_.synced && !looked_[i].unreadable.contains(at);", "(void)i; (void)at; return true;")], None),
     ("a dropped segment forgets votes", [("raft/log/segment_writer.cc", "state_ ? state_(group) : std::string()", "std::string()")], None),
-    ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t, op)) return Skip{};", "case 2: if (!changesParent(t, op)) return unlockEntry(op.to_dir, op.to_name);")], None),
+    ("drop an entry's lock early", [("cdc/ops/rename.cc", "case 2: if (!changesParent(t)) return Skip{};", "case 2: if (!changesParent(t)) return unlockEntry(op_.to_dir, op_.to_name);")], None),
     ("two directory moves at once", [("cdc/state.cc", "if (moveHolder(r) != id) {", "if (false) {")], "cdc_test:CoordinatorTest.DirectoriesAreMovedOneAtATime"),
     ("a late lock is used", [("cdc/state.cc", "flight.locking && isLate(id, now.age)", "false && isLate(id, now.age)")], "late_locks_test:*"),
     ("a late lock is logged before its veto", [("cdc/state.cc", "flight.late_lock = done;", "flight.late_lock = done; leader.propose(net::encodeRequest(done));")],
@@ -52,8 +52,8 @@ MUTATIONS = [
     ("a fold removes later patches", [("shard/content/patches.cc", "if (page.generation <= seen)", "if (page.generation.value > 0)")], None),
     ("an old fold replaces newer spans", [("shard/content/patches.cc", "return window && window->since <= seen;", "(void)window; return true;")], None),
     ("two blocks in one failure domain", [("shard/repair/crowding.cc", "return domain == 0 ? 0 : static_cast<u32>(std::ranges::count(domains_, domain));", "(void)domain; return 0;")], None),
-    ("a drain ignores staged spans", [("shard/ops/get_repairs.cc", "[&](const OnServiceKey&, const OnService&) {", "[&](const OnServiceKey& key, const OnService&) { if (Staged::has(r.rows, {key.content})) return true;"),
-                                      (REPAIRS, "for (const ContentId content : next.contents) {", "for (const ContentId content : next.contents) { if (Staged::has(rows, {content})) continue;")], None),
+    ("a drain ignores staged spans", [("shard/ops/get_repairs.cc", "ServicePrefix{disk})", "ServicePrefix{disk}, [&](const OnServiceKey& key, const OnService&) { return !Staged::has(r.rows, {key.content}); })"),
+                                      (REPAIRS, "if (spans++ == step_) return false;", "if (Staged::has(rows, {key.content})) return true; if (spans++ == step_) return false;")], None),
     ("trust a file lock for too long", [("client/meta/file_locks.cc", "kTrustedFor = 20 * kSecond", "kTrustedFor = 60 * kSecond")], None),
     ("a lease outlives its session", [(SESSION, "kLeasesTrusted = 20 * kSecond", "kLeasesTrusted = 90 * kSecond")], None),
     ("a recall is answered before the commit", [(SESSION, "const shard::CommitBatch batch = nextBatch();",

@@ -2,16 +2,16 @@
 
 #include <time.h>
 #include "core/data/geometry.h"
-#include "tests/sim/disk_faults.h"
-#include "tests/sim/editors.h"
-#include "tests/sim/intruder.h"
-#include "tests/sim/lockers.h"
-#include "tests/sim/older_copy.h"
-#include "tests/sim/photographers.h"
-#include "tests/sim/stranding.h"
-#include "tests/sim/tenants.h"
-#include "tests/sim/uploaders.h"
-#include "tests/sim/verify.h"
+#include "tests/sim/checks/verify.h"
+#include "tests/sim/faults/disk_faults.h"
+#include "tests/sim/faults/older_copy.h"
+#include "tests/sim/faults/stranding.h"
+#include "tests/sim/users/editors.h"
+#include "tests/sim/users/intruder.h"
+#include "tests/sim/users/lockers.h"
+#include "tests/sim/users/photographers.h"
+#include "tests/sim/users/tenants.h"
+#include "tests/sim/users/uploaders.h"
 
 namespace skua::sim {
 
@@ -264,7 +264,7 @@ private:
     Task<InodeId> makeVolume(ClientLife& life, int number) {
         const cdc::MakeVolume request{{kRoot, fmt::format("volume-{}", number)}, {}};
         for (;;) {
-            const auto made = co_await life.client.metadata.caller().mutate(kCoordinatorGroup, request);
+            const auto made = co_await life.client.metadata.caller.mutate(kCoordinatorGroup, request);
             if (made) co_return made->made.inode;
             if (made.code() != Code::NotSupported) world_.fail("no volume: " + made.error().message());
             co_await sleepFor(life.clock, 100 * kMillisecond); // the coordinator has not reached its level yet
@@ -280,14 +280,13 @@ private:
         }
         for (u32 i = 0; i <= workers(); i++) {
             const std::string name = i == 0 ? "shared" : "own-" + std::to_string(i);
-            auto root = co_await life.client.metadata.mkdir(top, name, 0755, client::Owner());
+            auto root = co_await life.client.metadata.names.mkdir(top, name, 0755, client::Owner());
             if (!root) world_.fail("mkdir " + name + ": " + root.error().message());
             std::vector<std::string> names{"a", "b", "c"};
             if (i != 0) names = {"d", "e", "f", "g", "h"};
             arenas_.push_back(std::make_unique<Arena>(world_, name, root->inode, names));
         }
         made = true;
-        co_return Ok{};
     }
 
     u32 workers() const { return options_.rush ? kRushWorkers : kWorkers; }
@@ -394,7 +393,7 @@ private:
             Sleep nap(life.clock, kSecond);
             co_await nap;
             registry::GetMap get;
-            auto reply = co_await life.client.metadata.caller().query(kRegistryGroup, get);
+            auto reply = co_await life.client.metadata.caller.query(kRegistryGroup, get);
             if (!reply || !reply->map) continue;
             registry::ReplaceServer replace;
             for (const registry::ServerRow& row : reply->map->servers) {
@@ -402,10 +401,9 @@ private:
                 if (row.name == fresh) replace.with = row.id;
             }
             if (replace.with.value == 0) continue;
-            auto told = co_await life.client.metadata.caller().mutate(kRegistryGroup, replace);
+            auto told = co_await life.client.metadata.caller.mutate(kRegistryGroup, replace);
             done = told.has_value();
         }
-        co_return Ok{};
     }
 
     void heal() {

@@ -1,8 +1,8 @@
 // admin backup and admin restore: all metadata into one file, and back into empty metadata servers.
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
-#include "client/admin/backup.h"
-#include "client/admin/backup_snapshots.h"
+#include "client/admin/backup/backup.h"
+#include "client/admin/backup/backup_snapshots.h"
 #include "client/admin/keys.h"
 #include "client/cli/admin/admin.h"
 #include "client/cli/interrupt.h"
@@ -19,12 +19,11 @@ struct Options {
 Task<> note(Client& client, Wall taken) {
     const Result<> noted = co_await admin::noteBackup(client, taken);
     if (!noted) fail("the backup is complete, but `skua status` will not show it: " + told(noted.error()));
-    co_return Ok{};
 }
 
 Task<Result<>> writeBackup(Client& client, Options o) {
     admin::removePartialBackups(o.path);
-    CO_TRY(const auto file, admin::BackupWriter::create(admin::backupToWrite(o.path, wallNow())));
+    CO_TRY(const auto file, admin::BackupWriter::create(admin::backupToWrite(o.path, client.clock.wall())));
     Temporary partial(file->partialPath()); // goes if a signal ends the program; otherwise it is up to the writer
     admin::BackupSnapshots snapshots;
     if (o.snapshots) {
@@ -90,7 +89,7 @@ Result<> makeRegistry(const Settings& settings, const std::string& path) {
     const auto keys = net::Keys::load(config->path("cluster_key"));
     if (!addresses || addresses->empty() || !keys) return Ok{};
     auto ring = Ring::makeOrExit();
-    admin::Connections servers(*ring, net::Credentials::server(*keys, "skua admin"));
+    admin::Connections servers(*ring, net::Credentials::server(*keys, admin::kAdministrator));
     return runBlocking(*ring, admin::makeRegistryIfMissing(*ring, servers.pool(), *addresses, path, keys->cluster()));
 }
 

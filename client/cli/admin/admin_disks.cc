@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include "client/admin/disks.h"
 #include "client/cli/admin/admin.h"
-#include "client/cli/cluster/cluster_disks.h"
+#include "client/local/disks.h"
 
 namespace skua::cli {
 
@@ -19,8 +19,7 @@ struct DiskWord {
 Task<Result<>> declare(Client& client, DiskWord o, DiskState state) {
     CO_TRY(const admin::NamedDisk disk, co_await admin::declareDisk(client, o.disk, state, o.force));
     std::string text = disk.text + ": " + admin::stateName(state);
-    if (disk.row.state == state) text += ", as before";
-    else text += std::string(", was ") + admin::stateName(disk.row.state);
+    text += disk.row.state == state ? ", as before" : std::string(", was ") + admin::stateName(disk.row.state);
     if (state == DiskState::kDead)
         text += fmt::format("; if it returns, `skua admin set-up --disk {}` uses it again", disk.row.id.value);
     print(text + "\n");
@@ -77,7 +76,7 @@ int removeDisks(client::Process& process, const std::string& text) {
     const int code = withClusterKey(process, [&](Client& client, net::Pool& pool) { return remove(client, pool, text); });
     if (code != kFine) return code;
     for (const std::string& server : admin::emptiedServers(before, text)) {
-        const auto said = retireServer(process.config().file(), server);
+        const auto said = local::retireServer(process.config().file(), server);
         if (!said) return fail(said.error());
         if (!said->empty()) print(*said + "\n");
     }

@@ -2,6 +2,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <algorithm>
 #include <cstdio>
@@ -18,21 +19,14 @@ struct LsFlags {
     bool all = false, lengthy = false, directory = false, human = false, json = false, one = false;
 };
 
-std::string userName(u32 uid) {
-    static std::map<u32, std::string> known;
-    auto& name = known[uid];
+// Of a user or a group. It is the number if this machine has no name for it.
+template <class Row>
+std::string nameOfId(u32 id, Row* (*find)(u32), char* Row::* field) {
+    static std::map<u32, std::string> known; // one for each kind of Row
+    auto& name = known[id];
     if (name.empty()) {
-        const passwd* p = getpwuid(uid);
-        name = p ? p->pw_name : std::to_string(uid);
-    }
-    return name;
-}
-std::string groupName(u32 gid) {
-    static std::map<u32, std::string> known;
-    auto& name = known[gid];
-    if (name.empty()) {
-        const group* g = getgrgid(gid);
-        name = g ? g->gr_name : std::to_string(gid);
+        const Row* row = find(id);
+        name = row ? row->*field : std::to_string(id);
     }
     return name;
 }
@@ -41,8 +35,9 @@ std::string line(const LsFlags& f, const client::Listed& e) {
     const Attributes a = e.attributes.value_or(Attributes{});
     char text[160];
     const std::string size = f.human ? humanBytes(a.size) : std::to_string(a.size);
-    std::snprintf(text, sizeof text, "%s %3u %-8s %-8s %12s %s ", modeText(a.mode).c_str(), a.nlink, userName(a.uid).c_str(),
-                  groupName(a.gid).c_str(), size.c_str(), humanTime(a.mtime).c_str());
+    std::snprintf(text, sizeof text, "%s %3u %-8s %-8s %12s %s ", modeText(a.mode).c_str(), a.nlink,
+                  nameOfId(a.uid, getpwuid, &passwd::pw_name).c_str(), nameOfId(a.gid, getgrgid, &group::gr_name).c_str(),
+                  size.c_str(), humanTime(a.mtime).c_str());
     return text;
 }
 
@@ -65,32 +60,25 @@ std::string columns(const std::vector<client::Listed>& all) {
 }
 
 Task<> show(Client& client, const LsFlags& flags, const std::vector<client::Listed>& all, std::string dir, JsonList& json) {
-    if (flags.json) {
-        for (const auto& e : all) {
+    if (!flags.json && !flags.lengthy && !flags.one && isatty(1)) {
+        print(columns(all));
+        co_return;
+    }
+    for (const auto& e : all) {
+        if (flags.json) {
             nlohmann::json one = e.attributes ? toJson(client, *e.attributes) : nlohmann::json::object();
             one["name"] = e.name;
             one["path"] = client::joinPath(dir, e.name);
             json.add(one);
+            continue;
         }
-        co_return Ok{};
-    }
-    if (!flags.lengthy) {
-        std::string text;
-        if (isatty(1) && !flags.one) text = columns(all);
-        else
-            for (const auto& e : all) text += shownName(e.name) + "\n";
-        print(text);
-        co_return Ok{};
-    }
-    for (const auto& e : all) {
-        std::string text = line(flags, e) + shownName(e.name);
-        if (e.attributes && modeText(e.attributes->mode)[0] == 'l') {
-            auto target = co_await client.metadata.readLink(e.inode);
+        std::string text = (flags.lengthy ? line(flags, e) : "") + shownName(e.name);
+        if (flags.lengthy && e.attributes && S_ISLNK(e.attributes->mode)) {
+            auto target = co_await client.metadata.inodes.readLink(e.inode);
             text += " -> " + (target ? shownName(*target) : std::string("?"));
         }
         print(text + "\n");
     }
-    co_return Ok{};
 }
 
 Task<int> ls(Client& client, const LsFlags& flags) {
@@ -118,11 +106,10 @@ Task<int> ls(Client& client, const LsFlags& flags) {
             all = std::move(*listed);
             dir = place->path;
             if (!flags.all && !flags.json) std::erase_if(all, [](const client::Listed& e) { return e.name.starts_with("."); });
+            if (!flags.json && flags.paths.size() > 1) print((first ? "" : "\n") + shownName(text) + ":\n");
         } else {
             all.push_back({flags.json ? place->name : text, place->attributes->inode, place->attributes});
         }
-        if (!flags.json && flags.paths.size() > 1 && place->isDirectory() && !flags.directory)
-            print((first ? "" : "\n") + shownName(text) + ":\n");
         first = false;
         co_await show(client, flags, all, dir, json);
     }

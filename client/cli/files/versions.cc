@@ -11,7 +11,6 @@ namespace skua::cli {
 namespace {
 
 void showRemoved(const client::RemovedEntry& name, JsonList* json) {
-    const std::string& program = name.program;
     const bool directory = name.inode.isDirectory();
     if (json)
         json->add({{"path", name.path},
@@ -19,10 +18,10 @@ void showRemoved(const client::RemovedEntry& name, JsonList* json) {
                    {"inode", name.inode.value},
                    {"until_ns", name.until.value},
                    {"kept_until_ns", name.purge.value},
-                   {"program", program},
+                   {"program", name.program},
                    {"exists", name.taken}});
     else
-        print(fmt::format("{}  {:<15}  {}{}{}\n", exactTime(name.until), program.empty() ? "-" : shownName(program),
+        print(fmt::format("{}  {:<15}  {}{}{}\n", exactTime(name.until), name.program.empty() ? "-" : shownName(name.program),
                           shownName(name.path), directory ? "/" : "", name.taken ? "  (exists again)" : ""));
 }
 
@@ -82,14 +81,13 @@ void addVersions(Commands& all) {
         bool json = false, recursive = false;
     };
     auto o = std::make_shared<Options>();
-    Flags& f =
-        all.add("versions", "Lists past versions of a file or directory, newest first", "skua versions /report.txt", [&all, o] {
-            auto path = clusterPath(o->path);
-            if (!path) return usage(path.error().detail);
-            if (auto chosen = useClusterOf(*path, all.settings); !chosen) return fail(chosen.error().detail);
-            const auto list = o->recursive ? removedBelow : versions;
-            return withClient(all.settings, [&](Client& client) { return list(client, path->path, o->json); });
-        });
+    Flags& f = all.add("versions", "Lists past versions of a file or directory, newest first", "skua versions /report.txt",
+                       [&all, o]() -> Result<int> {
+                           TRY(const auto path, clusterPath(o->path));
+                           if (auto chosen = useClusterOf(path, all.settings); !chosen) return fail(chosen.error().detail);
+                           const auto list = o->recursive ? removedBelow : versions;
+                           return withClient(all.settings, [&](Client& client) { return list(client, path.path, o->json); });
+                       });
     f.positional("PATH", o->path, "Path in SkuaFS or on a mount, also one that was removed");
     f.flag("-r,--recursive", o->recursive,
            "List the removed names below this directory, with the time and program of each removal");

@@ -79,7 +79,7 @@ Changes::Changes(store::Kv& kv, u8 first_slot)
 
 Task<> Changes::addShard(Client& client, ShardId shard, shard::DiffSnapshots request, bool backwards, Result<>& outcome) {
     while (outcome) {
-        auto reply = co_await client.metadata.caller().query(groupOf(shard), request);
+        auto reply = co_await client.metadata.caller.query(groupOf(shard), request);
         if (!reply) outcome = reply.error();
         if (!reply) break;
         for (shard::EntryChange& one : reply->entries) {
@@ -94,7 +94,6 @@ Task<> Changes::addShard(Client& client, ShardId shard, shard::DiffSnapshots req
         if (!reply->next || !intact()) break;
         request.cursor = *reply->next;
     }
-    co_return Ok{};
 }
 
 Task<Result<>> Changes::find(Client& client, VolumeRef volume, SnapshotInfo from, SnapshotInfo to) {

@@ -1,4 +1,4 @@
-// Mirror: keeps a volume of one cluster equal to the latest snapshot of a volume in another (docs/snapshots.md).
+// Mirror: keeps a volume of one cluster equal to the latest snapshot of a volume in another (docs/using/snapshots.md).
 //
 // It is an ordinary client of both. A round takes a snapshot of the source, copies what has changed (tree_sync.h), takes a
 // snapshot of the same name in the target, and deletes the previous pair. An interrupted round goes on with the same snapshot. If
@@ -37,9 +37,8 @@ public:
     Task<Result<MirrorRound>> round(MirrorOptions options, Tally& tally);
     // When the snapshot of the last complete round was taken; 0: there is none.
     Wall copiedUpTo() const;
-    // A round is unfinished, and the next one goes on with it.
-    bool hasBegun() const { return unfinished() != SnapshotId{}; }
-    SnapshotId unfinished() const; // its snapshot in the source
+    // The source's snapshot of an unfinished round, with which the next one goes on; 0: there is none.
+    SnapshotId unfinished() const;
 
 private:
     struct State;

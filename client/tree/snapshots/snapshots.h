@@ -1,4 +1,4 @@
-// Snapshots of volumes (docs/snapshots.md): taking, listing and deleting them. Paths reach into them through `.snapshots`.
+// Snapshots of volumes (docs/using/snapshots.md): taking, listing and deleting them. Paths reach into them through `.snapshots`.
 //
 // Errors name the volume. changes.h compares snapshots, restore.h goes back to one, and mirror.h copies them to another cluster.
 #pragma once
@@ -55,10 +55,10 @@ public:
         : client(client), scope_{volume.id, snapshot.id, volume.top()}, shards_(snapshot.shards) {}
 
     InodeId top() const { return scope_.top; }
-    InodeId alias(InodeId inode) const { return client.metadata.snapshots().aliasOf(scope_, inode); }
+    InodeId alias(InodeId inode) const { return client.metadata.snapshots.aliasOf(scope_, inode); }
     template <class Id>
     Id real(Id alias) const {
-        return client.metadata.snapshots().realOf(alias);
+        return client.metadata.snapshots.realOf(alias);
     }
     // None: the snapshot does not have it.
     Task<Result<std::optional<Attributes>>> find(InodeId inode) const;

@@ -11,11 +11,11 @@ namespace skua::vfs {
 namespace {
 constexpr u64 kBeginStream = 2u << 20; // smaller files are sent when they are committed
 constexpr u64 kFeed = 1u << 20;
-constexpr u64 kLetGoAt = 4u << 20;
+constexpr u64 kEvictAt = 4u << 20;
 constexpr u64 kUnsentMost = 16u << 20; // of one file; then writing waits
 constexpr int kRenewals = 10;          // of a commit's ids: an hour passed each time, in which the shard heard nothing
 constexpr int kNewHomes = 100;         // of a new file, while other clients remove its directory again and again
-constexpr int kUnheard = 10;           // commits, one after the other, of which nobody heard what became
+constexpr int kUnknownOutcomes = 10;   // commits in a row that got no answer
 constexpr u64 kHoldEvery = 10 * kMinute;
 constexpr u64 kHoldSoon = 20 * kSecond; // when space is short, removed files stay for only a minute (shard/space/reclaim.h)
 
@@ -26,18 +26,29 @@ Task<Result<InodeId>> keepsLongest(client::Metadata& metadata, NodePtr node) {
     std::pair<u64, InodeId> best{0, node->dir};
     if (dirs.size() == 1) co_return best.second;
     for (const InodeId dir : dirs) {
-        const auto policy = co_await metadata.policyOf(dir);
+        const auto policy = co_await metadata.policies.of(dir);
         if (policy) best = std::max(best, {policy->retention, dir});
         else if (policy.code() != Code::NotFound) co_return policy.error();
     }
     co_return best.second;
+}
+
+// Attributes that go with a content.
+template <class Commit>
+void addDeferred(Node& node, Commit& request) {
+    const shard::SetAttr& d = node.deferred.request();
+    request.mode = d.mode;
+    request.uid = d.uid;
+    request.gid = d.gid;
+    request.atime = d.atime;
+    request.ctime = d.ctime;
 }
 } // namespace
 
 // Resolved; the cluster's default where the directory is not known, or gone.
 Task<Policy> Commits::policyFor(NodePtr node) {
     if (!node->dir.none()) {
-        auto policy = co_await vfs_.client.metadata.policyOf(node->dir);
+        auto policy = co_await vfs_.client.metadata.policies.of(node->dir);
         if (policy) co_return *policy;
     }
     co_return vfs_.client.cluster.defaultPolicy();
@@ -53,7 +64,7 @@ Task<Result<>> Commits::prepareStream(NodePtr node) {
     const bool own = node->pending() && id.from && !node->draft.contentUsed;
     if (!own) {
         const ShardId shard = node->pending() ? node->dir.shard() : node->id.shard();
-        CO_TRY(id, co_await vfs_.client.metadata.reservations().take(shard));
+        CO_TRY(id, co_await vfs_.client.metadata.reservations.take(shard));
         if (content->stream()) co_return Ok{};
         if (node->pending()) { // inode and content are of one reservation: the inode is another one from now on
             node->draft.newId = id;
@@ -61,45 +72,44 @@ Task<Result<>> Commits::prepareStream(NodePtr node) {
             vfs_.nodes.changeId(node, id.inode(InodeType::kFile));
         }
     }
-    content->stream() = std::make_shared<Stream>(vfs_.client, content->overlay(), std::move(policy), id, id.content());
+    content->beginStream(std::move(policy), id);
     co_return Ok{};
 }
 
 Task<> Commits::feed([[maybe_unused]] std::shared_ptr<Content> keeps_the_bytes, std::shared_ptr<Stream> stream) {
     (void)co_await stream->feed();
-    co_return Ok{};
 }
 
-Task<> Commits::pour(NodePtr node) {
+Task<> Commits::writeBehind(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
-    if (!content || !content->noBase() || !content->dirty() || node->dropped()) co_return Ok{};
+    if (!content || !content->noBase() || !content->dirty() || node->dropped()) co_return;
     if (content->stream() && content->stream()->lapsed()) { // what it sent can be read for a day yet, and is sent anew
         Locked locked = co_await lock(node);
         if (content->stream() && content->stream()->lapsed()) { node->restartUpload(); }
     }
     if (!content->stream()) {
-        if (content->overlay().contiguous(0, kBeginStream) < kBeginStream) co_return Ok{};
+        if (content->overlay().contiguous(0, kBeginStream) < kBeginStream) co_return;
         auto ready = co_await prepareStream(node);
-        if (!ready) co_return Ok{}; // the commit will say so
+        if (!ready) co_return; // the commit will say so
     }
     const std::shared_ptr<Stream> stream = content->stream();
-    if (!stream) co_return Ok{};
+    if (!stream) co_return;
     if (!stream->feeding() && stream->waiting() >= kFeed) vfs_.start(feed(content, stream));
     // Who writes from the beginning to the end will not touch it again: its memory serves for what follows, and no
     // other is needed (memory that was never used costs as much as all the rest). Others may: it is kept.
     const u64 most = vfs_.options.dirty_mib << 20;
     const bool once = (node->uses.direct() > 0 && stream->sequential()) || stream->copies();
-    const u64 enough = stream->copies() ? 1 : kLetGoAt; // where the copies were read from, they will be erased
+    const u64 enough = stream->copies() ? 1 : kEvictAt; // where the copies were read from, they will be erased
     if (once ? stream->durable() >= enough : vfs_.memory.used() > most / 4 * 3) {
         Locked locked = co_await lock(node);
         const u64 bytes = once ? ~0ull : most / 4;
-        (void)co_await content->letGo(bytes);
+        const std::shared_ptr<Stream> current = content->stream();
+        if (current) co_await current->evict(bytes);
     }
     while (stream->feeding() && stream->waiting() > kUnsentMost) {
         auto waiting = stream->progress().wait();
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 // --- commits -------------------------------------------------------------------------------------------------
@@ -112,7 +122,7 @@ Task<Result<>> Commits::publish(NodePtr node) {
 
 Task<Result<>> Commits::makeDurable(NodePtr node) {
     CO_TRY_OK(co_await publish(node));
-    co_return co_await vfs_.client.metadata.leases().settle(node->id.shard());
+    co_return co_await vfs_.client.metadata.leases.settle(node->id.shard());
 }
 
 // Other clients see the change only after the commit. With the time of the last write, an incremental backup that ran in between
@@ -141,7 +151,7 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
             if (done && node->deferred.any()) done = co_await commitAttributes(node);
         }
         // On a hard mount a commit stays unanswered only if this machine was cut off for minutes. A second one does no harm.
-        if (done.code() != Code::OutcomeUnknown || !vfs_.client.services.hard() || attempt == kUnheard) break;
+        if (done.code() != Code::OutcomeUnknown || !vfs_.client.services.hard() || attempt == kUnknownOutcomes) break;
         node->restartUpload();
     }
     node->deferred.setCtime({});
@@ -149,7 +159,7 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
     if (node->ctime() != shown) vfs_.front.attributesChanged(*node);
     if (done) {
         if (node->attributes.nlink > 0)
-            vfs_.client.metadata.quotas().used(vfs_.client.metadata.lastPolicyOf(node->dir).quota_root, growth);
+            vfs_.client.metadata.quotas.used(vfs_.client.metadata.policies.lastOf(node->dir).quota_root, growth);
         node->errors.forgetFailure();
         vfs_.timedCommits.committed(*node);
         if (content) giveBack(*content);
@@ -159,7 +169,7 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
     node->restartUpload();
     if (content && done.code() == Code::LockLost) { // others may have had the lock since, and written
         discard(node, done.error());
-        vfs_.client.metadata.locks().gaveUp(node->id);
+        vfs_.client.metadata.locks.gaveUp(node->id);
     }
     node->heardAt = 0;
     node->errors.commitFailed(done.error());
@@ -167,19 +177,8 @@ Task<Result<>> Commits::publishLocked(NodePtr node) {
     co_return done;
 }
 
-Task<Result<>> Commits::publishNames(InodeId dir) {
-    Result<> first = Ok{};
-    for (const NodePtr& node : vfs_.nodes.pendingIn(dir)) {
-        if (!node->pending()) continue;
-        auto done = co_await publish(node);
-        if (!done && first) first = done;
-    }
-    auto settled = co_await vfs_.client.metadata.leases().settle(dir.shard());
-    co_return first ? settled : first;
-}
-
 // Sends the rest of a content without a base. Each time that it must begin anew counts as an attempt.
-Task<Result<Commits::Upload>> Commits::upload(NodePtr node, int& attempt) {
+Task<Result<shard::NewContent>> Commits::upload(NodePtr node, int& attempt) {
     const std::shared_ptr<Content> content = node->content;
     for (;; attempt++) {
         CO_TRY_OK(co_await prepareStream(node));
@@ -187,9 +186,7 @@ Task<Result<Commits::Upload>> Commits::upload(NodePtr node, int& attempt) {
         if (stream->lapsed() && beginAnew(node, Code::Expired, attempt)) continue;
         if (content->size() <= client::inlineMost(stream->policy())) { CO_TRY_OK(co_await content->restore()); }
         auto finished = co_await stream->finish(content->size());
-        if (beginAnew(node, finished.code(), attempt)) continue;
-        CO_TRY_OK(finished);
-        co_return Upload{std::move(*finished), stream->id().reservation()};
+        if (!beginAnew(node, finished.code(), attempt)) co_return std::move(finished);
     }
 }
 
@@ -198,8 +195,8 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     Result<> under_its_name = Ok{};
     for (int attempt = 0;; attempt++) {
-        CO_TRY(Upload made, co_await upload(node, attempt));
         shard::CommitFile request;
+        CO_TRY(request.content, co_await upload(node, attempt));
         request.dir = node->dir;
         request.name = node->name;
         request.reservation = node->draft.newId.reservation();
@@ -212,11 +209,10 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
         request.mtime = content->mtime().value_or(node->attributes.mtime);
         request.ctime = node->deferred.request().ctime;
         if (request.ctime != Wall{}) request.birth = node->attributes.birth;
-        const client::Sent sent = content->sentAsHere(made.content.content, {});
-        request.content = std::move(made.content);
+        const client::Sent sent = content->sentAsHere(request.content.content, {});
         request.xattrs = node->xattrs.all();
-        auto reply = co_await vfs_.client.metadata.commitFile(std::move(request));
-        if (reply.code() == Code::OutcomeUnknown) content->unheard(sent);
+        auto reply = co_await vfs_.client.metadata.contents.commitFile(std::move(request));
+        if (reply.code() == Code::OutcomeUnknown) content->unconfirmed(sent);
         if (reply) {
             committed(node, reply->attributes);
             vfs_.nodes.removeName(node);
@@ -260,24 +256,11 @@ Task<Result<>> Commits::commitFresh(NodePtr node) {
 }
 
 Task<Result<>> Commits::commitAttributes(NodePtr node) {
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.setAttr(node->deferred.request()));
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.setAttr(node->deferred.request()));
     node->deferred = {};
     vfs_.attributes.heardNow(node, now);
     co_return Ok{};
 }
-
-namespace {
-// Attributes that go with a content.
-template <class Commit>
-void addDeferred(Node& node, Commit& request) {
-    const shard::SetAttr& d = node.deferred.request();
-    request.mode = d.mode;
-    request.uid = d.uid;
-    request.gid = d.gid;
-    request.atime = d.atime;
-    request.ctime = d.ctime;
-}
-} // namespace
 
 // All of it is the servers' now.
 void Commits::committed(const NodePtr& node, const Attributes& now) {
@@ -289,11 +272,11 @@ void Commits::committed(const NodePtr& node, const Attributes& now) {
 }
 
 // An earlier commit of the whole content, of which nobody heard, was applied.
-Task<Result<bool>> Commits::arrivedUnheard(NodePtr node) {
+Task<Result<bool>> Commits::unconfirmedWasApplied(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
-    if (!content->anyUnheardWhole()) co_return false;
-    CO_TRY(const Attributes now, co_await vfs_.client.metadata.getAttr(node->id));
-    if (!content->isUnheardWhole(now)) co_return false;
+    if (content->unconfirmedWhole().none()) co_return false;
+    CO_TRY(const Attributes now, co_await vfs_.client.metadata.inodes.getAttr(node->id));
+    if (content->unconfirmedWhole().none() || now.content != content->unconfirmedWhole()) co_return false;
     content->resetStream(); // what was sent once more is in nobody's file
     committed(node, now);
     co_return true;
@@ -303,9 +286,9 @@ Task<Result<>> Commits::commitExisting(NodePtr node) {
     const std::shared_ptr<Content> content = node->content;
     Policy policy = co_await policyFor(node);
     Result<> done = Error(Code::Conflict);
-    CO_TRY(bool there, co_await arrivedUnheard(node));
+    CO_TRY(bool there, co_await unconfirmedWasApplied(node));
     if (there) co_return Ok{};
-    if (content->noBase() && !content->unheard()) {
+    if (content->noBase() && !content->unconfirmed()) {
         const bool unconditionally = content->whole();
         if (!unconditionally && content->size() <= client::inlineMost(policy)) {
             done = co_await commitInline(node, policy);
@@ -313,21 +296,21 @@ Task<Result<>> Commits::commitExisting(NodePtr node) {
             done = co_await commitWhole(node, unconditionally);
         }
         if (done || unconditionally || done.code() != Code::Conflict) co_return done;
-        CO_TRY(there, co_await arrivedUnheard(node));
+        CO_TRY(there, co_await unconfirmedWasApplied(node));
         if (there) co_return Ok{};
         content->resetStream();
     }
     const Attributes before = content->committed() ? *content->committed() : Attributes();
     std::optional<Attributes> all;
     client::Sent sent;
-    if (content->unheard()) { CO_TRY(all, co_await content->learn()); }
+    if (content->unconfirmed()) { CO_TRY(all, co_await content->learn()); }
     if (!all) {
         CO_TRY_OK(co_await content->restore());
         client::Edit edit = content->edit(policy);
         edit.ctime = node->deferred.request().ctime;
         auto edited = co_await client::editFile(vfs_.client, std::move(edit), &sent);
         if ((edited.code() == Code::OutcomeUnknown && sent.generation.value != 0) || (!edited && sent.begun))
-            content->unheard(sent);
+            content->unconfirmed(sent);
         CO_TRY(all, std::move(edited));
     }
     const Attributes now = *all;
@@ -354,10 +337,10 @@ Task<Result<>> Commits::commitInline(NodePtr node, Policy policy) {
     request.inline_bytes = Bytes{content->overlay().flat(content->size())};
     addDeferred(*node, request);
     const client::Sent sent = content->sentAsHere(base.content, Generation{base.generation.value + 1});
-    auto now = co_await vfs_.client.metadata.editContent(std::move(request));
-    if (now.code() == Code::OutcomeUnknown) content->unheard(sent);
+    auto now = co_await vfs_.client.metadata.contents.edit(std::move(request));
+    if (now.code() == Code::OutcomeUnknown) content->unconfirmed(sent);
     if (!now) co_return now.error();
-    committed(node, *now);
+    committed(node, now->attributes);
     co_return Ok{};
 }
 
@@ -365,11 +348,11 @@ Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
     const std::shared_ptr<Content> content = node->content;
     for (int attempt = 0;; attempt++) {
         CO_TRY(const InodeId dir, co_await keepsLongest(vfs_.client.metadata, node));
-        CO_TRY(Upload made, co_await upload(node, attempt));
         shard::SetContent request;
-        request.content = std::move(made.content);
+        CO_TRY(request.content, co_await upload(node, attempt));
         request.inode = node->id;
-        request.reservation = made.reservation;
+        CHECK(content->stream()); // Only the holder of the node's lock ends the stream.
+        request.reservation = content->stream()->id().reservation();
         request.mtime = content->mtime();
         if (!unconditionally) {
             request.base = content->committed()->content;
@@ -377,10 +360,10 @@ Task<Result<>> Commits::commitWhole(NodePtr node, bool unconditionally) {
         }
         addDeferred(*node, request);
         const client::Sent sent = content->sentAsHere(request.content.content, {});
-        auto now = co_await vfs_.client.metadata.setContent(std::move(request), dir);
+        auto now = co_await vfs_.client.metadata.contents.setContent(std::move(request), dir);
         if (now.code() == Code::OutcomeUnknown) {
-            content->unheard(sent);
-            content->unheardWhole(sent.content);
+            content->unconfirmed(sent);
+            content->unconfirmedWhole(sent.content);
         }
         if (now) {
             committed(node, *now);
@@ -397,7 +380,7 @@ bool Commits::beginAnew(const NodePtr& node, Code refusal, int attempt) {
     if (attempt >= kRenewals || !stream || (refusal != Code::Expired && refusal != Code::Stale)) return false;
     if (refusal == Code::Expired) { // This machine slept or was cut off. What was sent is read back.
         log::warn("written anew: the reservation of what was written has ended path={}", vfs_.nodes.pathOf(node));
-        vfs_.client.metadata.reservations().drop(stream->id().from->shard, stream->id().reservation());
+        vfs_.client.metadata.reservations.drop(stream->id().from->shard, stream->id().reservation());
     }
     node->restartUpload();
     return true;
@@ -441,12 +424,12 @@ Task<> Commits::closed(NodePtr node, bool commit) {
     }
     if (!node->uses.close() || node->directory()) {
         vfs_.nodes.release(node);
-        co_return Ok{};
+        co_return;
     }
     Locked locked = co_await lock(node);
     // What was changed since the commit above, while this descriptor was still counted: with async_close that is usual.
     if (!node->errors.failed() && node->content && (commit || !node->pending())) (void)co_await publishLocked(node);
-    if (node->uses.handles() > 0) co_return Ok{}; // opened again meanwhile
+    if (node->uses.handles() > 0) co_return; // opened again meanwhile
     if (node->nameless()) vfs_.names.drop(node);
     node->locks.reset(); // who still releases some has it too
     const bool lost = node->content && node->uncommitted();
@@ -459,10 +442,9 @@ Task<> Commits::closed(NodePtr node, bool commit) {
     node->errors.forgetFailure();
     node->exclusive = false;
     node->deferred = {};
-    if (std::exchange(node->holdDue, std::nullopt)) (void)co_await vfs_.client.metadata.hold(node->id, true);
+    if (std::exchange(node->holdDue, std::nullopt)) (void)co_await vfs_.client.metadata.inodes.hold(node->id, true);
     locked.unlock();
     vfs_.nodes.release(node);
-    co_return Ok{};
 }
 
 // With the node's lock.
@@ -479,7 +461,6 @@ void Commits::discard(const NodePtr& node, const Error& why) {
 Task<> Commits::giveUp(NodePtr node, Error why) {
     Locked locked = co_await lock(node);
     if (!node->pending() && node->dirty()) discard(node, why);
-    co_return Ok{};
 }
 
 Content& Commits::contentOf(const NodePtr& node) {
@@ -494,12 +475,11 @@ Task<> Commits::holdAll(std::vector<NodePtr> open) {
         node->holdDue = vfs_.clock.now().value + kHoldEvery;
         request.inodes.push_back(node->id);
     }
-    const auto held = co_await vfs_.client.metadata.leases().mutate(groupOf(open[0]->id.shard()), request);
-    if (held) co_return Ok{};
+    const auto held = co_await vfs_.client.metadata.leases.mutate(groupOf(open[0]->id.shard()), request);
+    if (held) co_return;
     log::warn("open files could not be held files={} error={}", open.size(), held.error().message());
     for (const NodePtr& node : open)
         if (node->holdDue) node->holdDue = 0;
-    co_return Ok{};
 }
 
 Task<> Commits::renewHolds() {
@@ -507,18 +487,17 @@ Task<> Commits::renewHolds() {
     for (;;) {
         auto waiting = stop_.wait(vfs_.clock, kHoldSoon);
         const bool stopped = co_await waiting;
-        if (stopped) co_return Ok{};
+        if (stopped) co_return;
         std::map<ShardId, std::vector<NodePtr>> due, open;
         for (const auto& one : std::map(withContent_)) {
             const NodePtr node = one.second.lock();
             // Where nobody writes any more, or not soon, what was sent still needs a reservation that lives.
             const std::shared_ptr<Stream> stream = node && node->content ? node->content->stream() : nullptr;
-            if (stream && (stream->lapsed() || stream->copies())) vfs_.start(pour(node));
+            if (stream && (stream->lapsed() || stream->copies())) vfs_.start(writeBehind(node));
             if (stream && stream->checkDisks()) vfs_.start(feed(node->content, stream));
-            if (node && client::isAlias(node->id)) continue; // Its snapshot keeps it.
-            if (node) open[node->id.shard()].push_back(node);
-            if (!node || node->uses.handles() == 0 || node->oursAlone() || vfs_.clock.now().value < node->holdDue.value_or(0))
-                continue;
+            if (!node || client::isAlias(node->id)) continue; // A snapshot keeps its files.
+            open[node->id.shard()].push_back(node);
+            if (node->uses.handles() == 0 || node->oursAlone() || vfs_.clock.now().value < node->holdDue.value_or(0)) continue;
             std::vector<NodePtr>& of_shard = due[node->id.shard()];
             of_shard.push_back(node);
             if (of_shard.size() == kHeldAtOnce) vfs_.start(holdAll(std::exchange(of_shard, {})));

@@ -21,12 +21,10 @@ public:
     Task<Result<>> publish(NodePtr node); // after files that were closed earlier
     // The same, and it waits for what was decided under leases (client/meta/leases.h), which publish() may leave for later.
     Task<Result<>> makeDurable(NodePtr node);
-    // The same for what is pending in a directory; the first error.
-    Task<Result<>> publishNames(InodeId dir);
     // Chooses the ctime that the next commit gives the file, and shows it from now on.
     void fixChangeTime(Node& node);
     // After a write: sends what can be sent, and waits if too much is unsent.
-    Task<> pour(NodePtr node);
+    Task<> writeBehind(NodePtr node);
     // Nobody has it open, and what it has is committed or wanted by nobody.
     void forgetContent(const NodePtr& node);
     // A handle of the node is closed; `commit`: what it may have written is committed, else forgotten with it.
@@ -41,11 +39,7 @@ public:
     bool anyInReservedSpace() const;
 
 private:
-    struct Upload {
-        shard::NewContent content;
-        ReservationId reservation;
-    };
-    Task<Result<Upload>> upload(NodePtr node, int& attempt);
+    Task<Result<shard::NewContent>> upload(NodePtr node, int& attempt);
     Task<Result<>> commitFresh(NodePtr node);
     Task<Result<>> commitExisting(NodePtr node);
     Task<Result<>> commitAttributes(NodePtr node);
@@ -57,7 +51,7 @@ private:
     Task<Result<>> moveToNewHome(NodePtr node);
     static Task<> feed(std::shared_ptr<Content> content, std::shared_ptr<Stream> stream);
     void giveBack(Content& content); // what was stored in vain
-    Task<Result<bool>> arrivedUnheard(NodePtr node);
+    Task<Result<bool>> unconfirmedWasApplied(NodePtr node);
     Task<> holdAll(std::vector<NodePtr> open); // of one shard
     void discard(const NodePtr& node, const Error& why);
 

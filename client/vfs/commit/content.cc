@@ -9,27 +9,10 @@ namespace skua::vfs {
 namespace {
 constexpr int kReopen = 8; // edits by others that one read survives
 
-const Buffer& zeros() {
-    static const Buffer all = [] {
-        Buffer b = Buffer::allocate(256u << 10);
-        std::memset(b.data(), 0, b.size());
-        return b;
-    }();
-    return all;
-}
-
 u64 sizeOf(const std::vector<Buffer>& pieces) {
     u64 sum = 0;
     for (const Buffer& piece : pieces) sum += piece.size();
     return sum;
-}
-
-void addZeros(u64 length, std::vector<Buffer>& out) {
-    while (length > 0) {
-        const u64 n = std::min<u64>(length, zeros().size());
-        out.push_back(zeros().slice(0, n));
-        length -= n;
-    }
 }
 } // namespace
 
@@ -39,12 +22,8 @@ Content::Content(client::Client& client, Memory& memory, InodeId inode, bool fre
       inode_(inode),
       overlay_([&memory](std::size_t size) { return memory.allocate(size); }),
       fresh_(fresh) {}
-Content::~Content() = default;
 
-u64 Content::stored() const {
-    if (!dirty_) return committed_.stored;
-    return noBase() ? overlay_.bytes() : std::max(committed_.stored, overlay_.bytes());
-}
+u64 Content::stored() const { return noBase() ? overlay_.bytes() : std::max(committed_.stored, overlay_.bytes()); }
 
 // --- reading ------------------------------------------------------------------------------------------------
 
@@ -85,7 +64,7 @@ bool Content::heard(const Attributes& now) {
 
 Task<Result<>> Content::ensureBase() {
     if (base_ || noBase()) co_return Ok{};
-    CO_TRY(auto reply, co_await client_.metadata.open(inode_));
+    CO_TRY(auto reply, co_await client_.metadata.contents.open(inode_));
     if (base_ || noBase()) co_return Ok{};
     if (!dirty_) {
         opened(std::move(reply));
@@ -110,14 +89,16 @@ Task<Result<std::vector<Buffer>>> Content::read(u64 offset, u64 length, const cl
     for (int reopened = 0;;) {
         if (!dirty_ || !noBase()) { CO_TRY_OK(co_await ensureBase()); }
         if (!base_ && !noBase()) continue; // another one was heard of meanwhile
+        if (cutBelowAppends_ && appendFrom_)
+            co_return Error(Code::Conflict, "the file was cut below the bytes that are appended");
         const u64 before = commits_;
-        const std::weak_ptr<client::FileReader> base = base_;
-        auto got = co_await readNow(offset, length, gone);
+        const std::shared_ptr<client::FileReader> base = base_;
+        auto got = co_await readNow(base.get(), offset, length, gone);
         if (got.code() == Code::Stale && reopened++ < kReopen) {
-            if (base_ == base.lock()) base_.reset();
+            if (base_ == base) base_.reset();
             continue;
         }
-        // Bytes that were sent and let go of are elsewhere after a commit, and where they were they may be erased.
+        // Bytes that were sent and evicted are elsewhere after a commit, and where they were they may be erased.
         if (got || commits_ == before) co_return got;
     }
 }
@@ -147,42 +128,14 @@ Task<Result<std::vector<Buffer>>> Content::readFormer(u64 offset, u64 length, co
     }
 }
 
-// All bytes are of the base that is there at the beginning, whatever is heard meanwhile.
-Task<Result<std::vector<Buffer>>> Content::readNow(u64 offset, u64 length, const client::FileReader::Gone* gone) {
-    if (cutBelowAppends_ && appendFrom_) co_return Error(Code::Conflict, "the file was cut below the bytes that are appended");
-    std::vector<Buffer> out;
-    if (offset >= size_) co_return out;
-    length = std::min(length, size_ - offset);
-    const std::shared_ptr<client::FileReader> base = base_;
+// All bytes are of `base`, whatever is heard meanwhile. The caller keeps it alive.
+Task<Result<std::vector<Buffer>>> Content::readNow(client::FileReader* base, u64 offset, u64 length,
+                                                   const client::FileReader::Gone* gone) {
+    length = std::min(length, size_ - std::min(size_, offset));
     const u64 kept = noBase() ? 0 : std::min(kept_, base->size());
-    if (overlay_.empty() && offset + length <= kept) co_return co_await base->pieces(offset, length, gone);
+    if (overlay_.empty() && length > 0 && offset + length <= kept) return base->pieces(offset, length, gone);
     // What is ours is taken now; what is not is read meanwhile.
-    struct Piece {
-        u64 from, to;
-        Buffer bytes;
-        std::shared_ptr<Source> source;
-        u64 of_base; // bytes; zeros follow them
-    };
-    std::vector<Piece> pieces;
-    overlay_.each(offset, offset + length, [&](u64 from, u64 to, const Overlay::Extent* e, u64 in_extent) {
-        if (e) pieces.push_back(Piece{from, to, e->held() ? e->lend(in_extent, to - from) : Buffer(), e->source, 0});
-        else pieces.push_back(Piece{from, to, Buffer(), nullptr, std::clamp(kept, from, to) - from});
-    });
-    for (Piece& p : pieces) {
-        if (!p.bytes.empty()) {
-            out.push_back(std::move(p.bytes));
-        } else if (p.source) {
-            CO_TRY(auto got, co_await p.source->read(p.from, p.to - p.from));
-            for (Buffer& b : got) out.push_back(std::move(b));
-        } else {
-            if (p.of_base > 0) {
-                CO_TRY(auto got, co_await base->pieces(p.from, p.of_base, gone));
-                for (Buffer& b : got) out.push_back(std::move(b));
-            }
-            addZeros(p.to - p.from - p.of_base, out);
-        }
-    }
-    co_return out;
+    return readPieces(overlay_.pieces(offset, offset + length), base, kept, gone);
 }
 
 Task<Result<u64>> Content::seek(u64 offset, bool data) {
@@ -288,7 +241,7 @@ void Content::discard() {
     leastSize_ = 0;
     cut_.reset();
     appendFrom_.reset();
-    forgetUnheard();
+    forgetUnconfirmed();
     mtime_.reset();
     base_.reset();
     known_ = false;
@@ -309,14 +262,9 @@ void Content::follow(InodeId inode, bool whole) {
 
 Task<Result<>> Content::restore() {
     while (overlay_.anySent()) {
-        u64 offset = 0, length = 0;
-        std::shared_ptr<Source> source;
-        for (const auto& [at, e] : overlay_.extents())
-            if (e.sent() && !source) {
-                offset = at;
-                length = e.length;
-                source = e.source;
-            }
+        const auto first = std::ranges::find_if(overlay_.extents(), [](const auto& one) { return one.second.sent(); });
+        const u64 offset = first->first, length = first->second.length;
+        const std::shared_ptr<Source> source = first->second.source;
         CO_TRY(Buffer bytes, memory_.allocate(length));
         CO_TRY(auto read, co_await source->read(offset, length));
         u64 done = 0;
@@ -330,22 +278,15 @@ Task<Result<>> Content::restore() {
     co_return Ok{};
 }
 
-Task<> Content::letGo(u64 bytes) {
-    const std::shared_ptr<Stream> stream = stream_;
-    if (stream) (void)co_await stream->letGo(overlay_, bytes);
-    co_return Ok{};
-}
-
 client::Edit Content::edit(Policy policy) const {
     client::Edit edit;
     edit.inode = inode_;
     edit.policy = std::move(policy);
     edit.mtime = mtime_;
     edit.reserved = reserved_;
-    if (unheard()) edit.over = over_;
+    if (unconfirmed()) edit.over = over_;
     if (known_) edit.known = committed_;
-    if (cut_ && !whole_) edit.cut = cut_;
-    if (whole_) edit.cut = 0;
+    edit.cut = whole_ ? std::optional<u64>(0) : cut_;
     if (sized_ || whole_) edit.size = size_;
     edit.least_size = leastSize_;
     for (const auto& [offset, e] : overlay_.extents()) {
@@ -362,12 +303,12 @@ client::Edit Content::edit(Policy policy) const {
     return edit;
 }
 
-void Content::unheard(client::Sent sent) {
+void Content::unconfirmed(client::Sent sent) {
     if (!appendFrom_) return;
-    unheard_.push_back({sent, size_, changes_, mtime_.value_or(Wall{})});
+    unconfirmed_.push_back({sent, size_, changes_, mtime_.value_or(Wall{})});
 }
 
-Content::Fate Content::fateOf(const Unheard& u, const Attributes& now) const {
+Content::Fate Content::fateOf(const Unconfirmed& u, const Attributes& now) const {
     const client::Sent& sent = u.sent;
     if (sent.begun) return Fate::kApplied;
     if (sent.generation.value == 0) return now.content == sent.content ? Fate::kApplied : Fate::kNotYet;
@@ -381,12 +322,12 @@ Content::Fate Content::fateOf(const Unheard& u, const Attributes& now) const {
 }
 
 Task<Result<std::optional<Attributes>>> Content::learn() {
-    CO_TRY(auto reply, co_await client_.metadata.open(inode_));
+    CO_TRY(auto reply, co_await client_.metadata.contents.open(inode_));
     const Attributes now = reply.attributes;
     const Error cannot_say(Code::OutcomeUnknown, "an earlier commit may have been applied, and the file was changed since");
-    std::optional<Unheard> applied;
+    std::optional<Unconfirmed> applied;
     bool known = true;
-    for (const Unheard& u : unheard_) {
+    for (const Unconfirmed& u : unconfirmed_) {
         const Fate fate = fateOf(u, now);
         if (fate == Fate::kApplied) applied = u;
         known = known && fate != Fate::kNobodyKnows;
@@ -394,7 +335,7 @@ Task<Result<std::optional<Attributes>>> Content::learn() {
     if (!applied) {
         if (!known) co_return cannot_say;
         // Those that may come yet are over this generation, as the next one is: all but one of them come too late.
-        std::erase_if(unheard_, [&](const Unheard& u) { return fateOf(u, now) == Fate::kNever; });
+        std::erase_if(unconfirmed_, [&](const Unconfirmed& u) { return fateOf(u, now) == Fate::kNever; });
         over_.emplace(now.content, now.generation);
         co_return std::optional<Attributes>();
     }
@@ -402,7 +343,7 @@ Task<Result<std::optional<Attributes>>> Content::learn() {
     if (applied->sent.appended_at != *appendFrom_) co_return cannot_say; // ours stands elsewhere than here
     if (size_ > applied->end) appendFrom_ = applied->end;
     else appendFrom_.reset();
-    forgetUnheard();
+    forgetUnconfirmed();
     co_return std::optional<Attributes>();
 }
 

@@ -30,7 +30,6 @@ Task<> DirectoryHolds::watchYoung() {
         }
     }
     watching_ = false;
-    co_return Ok{};
 }
 
 // One task per directory sends its requests, so a release cannot overtake a hold.
@@ -38,13 +37,13 @@ Task<> DirectoryHolds::keep(InodeId dir, std::shared_ptr<Held> held) {
     client::Metadata& metadata = vfs_.client.metadata;
     for (bool sent = false; sent || needed(dir); held->progress.pulse()) {
         if (!needed(dir)) {
-            (void)co_await metadata.hold(dir, true); // if this fails, the hold expires
+            (void)co_await metadata.inodes.hold(dir, true); // if this fails, the hold expires
             sent = false;
             continue;
         }
         Result<> done = Error(Code::NotSupported);
-        if (metadata.features().has(Feature::kDirectoryHolds)) {
-            done = co_await metadata.hold(dir);
+        if (metadata.features.has(Feature::kDirectoryHolds)) {
+            done = co_await metadata.inodes.hold(dir);
             sent = true;
         }
         if (!needed(dir)) continue;
@@ -54,7 +53,6 @@ Task<> DirectoryHolds::keep(InodeId dir, std::shared_ptr<Held> held) {
     }
     held_.erase(dir);
     held->progress.set();
-    co_return Ok{};
 }
 
 void DirectoryHolds::left(InodeId dir) {
@@ -69,7 +67,6 @@ Task<> DirectoryHolds::settle(InodeId dir) {
         auto waiting = held->progress.wait(vfs_.clock, kSettleWithin);
         (void)co_await waiting;
     }
-    co_return Ok{};
 }
 
 void DirectoryHolds::stop() {

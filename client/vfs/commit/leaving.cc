@@ -46,13 +46,12 @@ Task<> commitInTurn(Vfs& vfs, NodePtr node, Turns& turns) {
     auto committed = co_await vfs.commits.publish(node);
     (large ? turns.large : turns.small).release();
     if (!committed) log::error("not committed path={} error={}", vfs.nodes.pathOf(node), committed.error().message());
-    co_return Ok{};
 }
 
 } // namespace
 
 Task<> commitAll(Vfs& vfs, std::shared_ptr<Event> done) {
-    client::Leases& leases = vfs.client.metadata.leases();
+    client::Leases& leases = vfs.client.metadata.leases;
     leases.close();
     std::map<std::pair<ShardId, ShardId>, Turns> turns;
     for (bool again = true; again;) {
@@ -69,7 +68,6 @@ Task<> commitAll(Vfs& vfs, std::shared_ptr<Event> done) {
         co_await sleepFor(vfs.clock, kLookAtLeases);
     }
     done->set();
-    co_return Ok{};
 }
 
 // The next fsync() or close() of each file and directory that the decision names reports the error.
@@ -89,13 +87,12 @@ void decisionLost(Vfs& vfs, const shard::Decision& decision, const Error& why) {
 
 bool anyDue(Vfs& vfs) {
     const std::vector<NodePtr> all = vfs.nodes.all();
-    return vfs.client.metadata.leases().owes() ||
-           std::ranges::any_of(all, [](const NodePtr& node) { return node->uncommitted(); });
+    return vfs.client.metadata.leases.owes() || std::ranges::any_of(all, [](const NodePtr& node) { return node->uncommitted(); });
 }
 
 std::string uncommitted(Vfs& vfs) {
     Losses all = vfs.losses;
-    vfs.client.metadata.leases().eachAcknowledged([&](const shard::Decision& decision) { all.add(pathOf(vfs.nodes, decision)); });
+    vfs.client.metadata.leases.eachAcknowledged([&](const shard::Decision& decision) { all.add(pathOf(vfs.nodes, decision)); });
     for (const NodePtr& node : vfs.nodes.all())
         if (node->uncommitted() && (!node->errors.failed() || !node->errors.told())) all.add(vfs.nodes.pathOf(node));
     return all.sentence();
@@ -110,7 +107,7 @@ Task<> awaitClosedFiles(Vfs& vfs, std::shared_ptr<Event> done) {
         Locked locked = co_await lock(node);
         if (node->uses.handles() == 0 && !node->errors.failed()) (void)co_await vfs.commits.publishLocked(node);
     }
-    client::Leases& leases = vfs.client.metadata.leases();
+    client::Leases& leases = vfs.client.metadata.leases;
     const ShardId first{}; // with durable=fsync, settle() waits for the other shards too
     while (leases.owes()) {
         const auto settled = co_await leases.settle(first);
@@ -118,7 +115,6 @@ Task<> awaitClosedFiles(Vfs& vfs, std::shared_ptr<Event> done) {
         co_await sleepFor(vfs.clock, kSettleAgain);
     }
     done->set();
-    co_return Ok{};
 }
 
 std::string lostSoFar(Vfs& vfs) {

@@ -26,71 +26,60 @@ std::string spillFolder() {
     }
     return "/tmp";
 }
-} // namespace
+// The same bytes, which count towards `total` until their last holder releases them.
+Buffer counted(Buffer buffer, std::shared_ptr<u64> total) {
+    struct Share {
+        std::shared_ptr<u64> total;
+        Buffer buffer;
+        ~Share() { *total -= buffer.size(); }
+    };
+    const std::span<u8> bytes = buffer.span();
+    *total += bytes.size();
+    return Buffer(std::shared_ptr<Share>(new Share{std::move(total), std::move(buffer)}), bytes.data(), bytes.size());
+}
 
-struct Memory::Window {
-    ~Window() {
-        if (at) munmap(at, size);
-        if (fd >= 0) close(fd);
+// A new temporary file, which lives as long as its mapping.
+Result<Buffer> mapTemporaryFile(std::size_t size) {
+    const std::string folder = spillFolder();
+    int fd = open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
+    if (fd < 0) {
+        std::string name = folder + "/skua-fuse-XXXXXX";
+        fd = mkostemp(name.data(), O_CLOEXEC);
+        if (fd >= 0) unlink(name.c_str());
     }
-    int fd = -1;
-    u8* at = nullptr;
-    std::size_t size = 0, given = 0;
-};
+    // All of it now: a full disk must be an error here, not a SIGBUS later.
+    const int e = fd < 0 ? errno : posix_fallocate(fd, 0, static_cast<off_t>(size));
+    void* at = e ? MAP_FAILED : mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    const int error = e ? e : errno;
+    if (fd >= 0) close(fd);
+    if (at == MAP_FAILED) {
+        static log::OncePerSecond often;
+        if (often.allow())
+            log::warn("no room for unwritten bytes folder={} error={}{}", folder, std::strerror(error), often.skipped());
+        return client::pathError(Code::NoSpace,
+                                 folder + ": no space for changes that are not stored yet; set TMPDIR to a folder with space");
+    }
+    return Buffer(std::shared_ptr<void>(at, [size](void* mapping) { munmap(mapping, size); }), static_cast<u8*>(at), size);
+}
+
+} // namespace
 
 Memory::Memory(u64 limit) : limit_(limit), pool_(kPooled, kPooledKept) {}
 
 Result<Buffer> Memory::allocate(std::size_t size) {
-    if (account_->used + size > limit_) return spill(size);
-    struct Share {
-        std::shared_ptr<Account> account;
-        Buffer buffer;
-        u64 bytes;
-        ~Share() { account->used -= bytes; }
-    };
-    Buffer buffer = size == kPooled ? pool_.take() : Buffer::allocate(size);
-    account_->used += size;
-    u8* data = buffer.data();
-    return Buffer(std::shared_ptr<Share>(new Share{account_, std::move(buffer), size}), data, size);
+    if (*used_ + size > limit_) return spill(size);
+    return counted(size == kPooled ? pool_.take() : Buffer::allocate(size), used_);
 }
 
 Result<Buffer> Memory::spill(std::size_t size) {
     const std::size_t rounded = (size + 4095) / 4096 * 4096;
-    if (!window_ || window_->size - window_->given < rounded) {
-        window_.reset();
-        auto window = std::make_shared<Window>();
-        const std::string folder = spillFolder();
-        window->fd = open(folder.c_str(), O_TMPFILE | O_RDWR | O_CLOEXEC, 0600);
-        if (window->fd < 0) {
-            std::string name = folder + "/skua-fuse-XXXXXX";
-            window->fd = mkostemp(name.data(), O_CLOEXEC);
-            if (window->fd >= 0) unlink(name.c_str());
-        }
-        window->size = std::max(kWindow, rounded);
-        // All of it now: a full disk must be an error here, not a SIGBUS later.
-        const int e = window->fd < 0 ? errno : posix_fallocate(window->fd, 0, static_cast<off_t>(window->size));
-        void* at = e ? MAP_FAILED : mmap(nullptr, window->size, PROT_READ | PROT_WRITE, MAP_SHARED, window->fd, 0);
-        if (at == MAP_FAILED) {
-            static log::OncePerSecond often;
-            if (often.allow())
-                log::warn("no room for unwritten bytes folder={} error={}{}", folder, std::strerror(e ? e : errno),
-                          often.skipped());
-            return client::pathError(
-                Code::NoSpace, folder + ": no space for changes that are not stored yet; set TMPDIR to a folder with space");
-        }
-        window->at = static_cast<u8*>(at);
-        window_ = std::move(window);
+    if (window_.size() < rounded) {
+        window_ = Buffer();
+        TRY(window_, mapTemporaryFile(std::max(kWindow, rounded)));
     }
-    struct Share {
-        std::shared_ptr<Account> account;
-        std::shared_ptr<Window> window;
-        u64 bytes;
-        ~Share() { account->spilled -= bytes; }
-    };
-    u8* data = window_->at + window_->given;
-    window_->given += rounded;
-    account_->spilled += size;
-    return Buffer(std::shared_ptr<Share>(new Share{account_, window_, size}), data, size);
+    Buffer bytes = window_.slice(0, size);
+    window_ = window_.slice(rounded, window_.size() - rounded);
+    return counted(std::move(bytes), spilled_);
 }
 
 } // namespace skua::vfs

@@ -4,23 +4,59 @@
 #include <cstring>
 #include <map>
 #include <utility>
-#include "client/data/reader.h"
 #include "core/data/geometry.h"
 
 namespace skua::vfs {
 
 namespace {
 constexpr u64 kFeed = 1u << 20; // fewer bytes wait for more
+
+const Buffer& zeros() {
+    static const Buffer all = [] {
+        Buffer b = Buffer::allocate(256u << 10);
+        std::memset(b.data(), 0, b.size());
+        return b;
+    }();
+    return all;
+}
+
+void addZeros(u64 length, std::vector<Buffer>& out) {
+    while (length > 0) {
+        const u64 n = std::min<u64>(length, zeros().size());
+        out.push_back(zeros().slice(0, n));
+        length -= n;
+    }
+}
 } // namespace
 
-Stream::Stream(client::Client& client, const Overlay& overlay, Policy policy, client::NewId id, ContentId content)
+Task<Result<std::vector<Buffer>>> readPieces(std::vector<Overlay::Piece> pieces, client::FileReader* base, u64 kept,
+                                             const client::FileReader::Gone* gone) {
+    std::vector<Buffer> out;
+    for (Overlay::Piece& p : pieces) {
+        if (!p.bytes.empty()) {
+            out.push_back(std::move(p.bytes));
+        } else if (p.source) {
+            CO_TRY(auto got, co_await p.source->read(p.from, p.to - p.from));
+            for (Buffer& b : got) out.push_back(std::move(b));
+        } else {
+            const u64 of_base = p.written ? 0 : std::clamp(kept, p.from, p.to) - p.from; // zeros follow these bytes
+            if (of_base > 0) {
+                CO_TRY(auto got, co_await base->pieces(p.from, of_base, gone));
+                for (Buffer& b : got) out.push_back(std::move(b));
+            }
+            addZeros(p.to - p.from - of_base, out);
+        }
+    }
+    co_return out;
+}
+
+Stream::Stream(client::Client& client, Overlay& overlay, Policy policy, client::NewId id)
     : client_(client),
       overlay_(overlay),
       policy_(std::move(policy)),
       id_(std::move(id)),
-      content_(content),
       span_(geometry::maxSpan(policy_)),
-      queue_(client, id_, content, policy_) {}
+      queue_(client, id_, id_.content(), policy_) {}
 
 Stream::~Stream() { CHECK(!feeding_); }
 
@@ -72,38 +108,6 @@ Task<Result<client::Run>> Stream::runAt(u64 offset) {
     co_return run;
 }
 
-bool Stream::anySent(u64 from, u64 to) const {
-    bool any = false;
-    overlay_.each(from, to, [&](u64, u64, const Overlay::Extent* e, u64) { any = any || (e && e->sent()); });
-    return any;
-}
-
-Task<Result<std::vector<Buffer>>> Stream::read(u64 from, u64 to) {
-    struct Piece {
-        u64 from, to;
-        Buffer bytes;
-        std::shared_ptr<Source> source;
-    };
-    std::vector<Piece> pieces;
-    overlay_.each(from, to, [&](u64 begin, u64 end, const Overlay::Extent* e, u64 in_extent) {
-        pieces.push_back(Piece{begin, end, e && e->held() ? e->lend(in_extent, end - begin) : Buffer(), e ? e->source : nullptr});
-    });
-    std::vector<Buffer> out;
-    for (Piece& p : pieces) {
-        if (p.source) {
-            CO_TRY(auto read, co_await p.source->read(p.from, p.to - p.from));
-            for (Buffer& b : read) out.push_back(std::move(b));
-        } else if (!p.bytes.empty()) {
-            out.push_back(std::move(p.bytes));
-        } else {
-            Buffer zeros = Buffer::allocate(p.to - p.from);
-            std::memset(zeros.data(), 0, zeros.size());
-            out.push_back(std::move(zeros));
-        }
-    }
-    co_return out;
-}
-
 // The next bytes of a part. They count as sent at once, so touched() voids the span if a program changes them meanwhile.
 Task<> Stream::fill(u64 index, u64 bytes) {
     const client::NewSpanPtr span = parts_[index].span;
@@ -113,27 +117,25 @@ Task<> Stream::fill(u64 index, u64 bytes) {
     if (!got) span->cancel(); // finish() tries once more, and says so if it fails again
     if (span->filling())
         for (const Buffer& b : *got) CHECK(span->writer->fill(b) == b.size());
-    co_return Ok{};
 }
 
-Task<> Stream::letGo(Overlay& overlay, u64 bytes) {
-    if (keyRefused_) co_return Ok{};
+Task<> Stream::evict(u64 bytes) {
+    if (keyRefused_) co_return;
     if (!sentSource_) {
         const Generation none;
-        auto key = co_await client_.metadata.spans(content_, none, 0, 0); // no span: the key alone
+        auto key = co_await client_.metadata.contents.spans(content(), none, 0, 0); // no span: the key alone
         keyRefused_ = !key;
-        if (!key || sentSource_) co_return Ok{};
-        sentSource_ = std::make_shared<Sent>(client_, content_, key->read_key);
+        if (!key || sentSource_) co_return;
+        sentSource_ = std::make_shared<Sent>(client_, content(), key->read_key);
     }
     for (u64 gone = 0; kept_ < parts_.size() && gone < bytes; kept_++) {
         const Part& part = parts_[kept_];
         if (part.bad()) continue;
         if (!part.ready() || part.filled != span_) break; // not yet
         sentSource_->add(part.span->made->span);
-        overlay.send(kept_ * span_, kept_ * span_ + part.filled, sentSource_);
+        overlay_.send(kept_ * span_, kept_ * span_ + part.filled, sentSource_);
         gone += part.filled;
     }
-    co_return Ok{};
 }
 
 u64 Stream::durable() const {
@@ -170,17 +172,17 @@ Task<> Stream::feed() {
             sent_ = border;
             continue;
         }
-        copies_ = copies_ || anySent(sent_, until);
+        if (!copies_)
+            overlay_.each(sent_, until, [&](u64, u64, const Overlay::Extent* e, u64) { copies_ = copies_ || (e && e->sent()); });
         const u64 bytes = until - std::exchange(sent_, until);
         co_await fill(index, bytes);
         if (until == border && !parts_[index].bad()) parts_[index].span->complete();
         progress_.pulse();
         co_await sleepFor(client_.clock, 0);
     }
-    if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that their old place can be let go of
+    if (copies_ && !stopping_) (void)co_await queue_.drain(); // so that evict() can forget their old place
     feeding_ = false;
     progress_.pulse();
-    co_return Ok{};
 }
 
 bool Stream::checkDisks() {
@@ -203,14 +205,13 @@ bool Stream::shouldMove(const SpanRecord& span) {
 // Below level 6, this would end the whole content, so the blocks are given back only after the commit.
 Task<> Stream::abandon(SpanRecord span) {
     if (id_.written) id_.written->spare = true;
-    if (!client_.metadata.features().has(Feature::kUncommittedMoves)) co_return Ok{};
+    if (!client_.metadata.features.has(Feature::kUncommittedMoves)) co_return;
     shard::AbandonBlocks request;
     request.reservation = id_.reservation();
-    request.content = content_;
+    request.content = content();
     for (const BlockRef& block : span.blocks)
         if (block.service.value != 0 && !client_.cluster.wasRemoved(block.service)) request.blocks.push_back(block);
-    (void)co_await client_.metadata.abandonBlocks(std::move(request));
-    co_return Ok{};
+    (void)co_await client_.metadata.contents.abandonBlocks(std::move(request));
 }
 
 // Moves at most one span. What fails is tried again after the next checkDisks().
@@ -221,7 +222,7 @@ Task<> Stream::moveNext() {
     toCheck_ = index + 1;
     if (index >= parts_.size()) {
         toCheck_.reset();
-        co_return Ok{};
+        co_return;
     }
     const SpanRecord old = parts_[index].span->made->span;
     std::vector<client::NewSpanPtr> copy;
@@ -239,7 +240,6 @@ Task<> Stream::moveNext() {
     for (const client::NewSpanPtr& spare : copy)
         if (spare->made) co_await abandon(spare->made->span);
     progress_.pulse();
-    co_return Ok{};
 }
 
 void Stream::touched(u64 from, u64 to) {
@@ -275,7 +275,6 @@ Task<> Stream::completeBegun(u64 size) {
         }
         if (!part.bad()) part.span->complete();
     }
-    co_return Ok{};
 }
 
 Task<Result<shard::NewContent>> Stream::finish(u64 size) {
@@ -285,7 +284,7 @@ Task<Result<shard::NewContent>> Stream::finish(u64 size) {
         (void)co_await waiting;
     }
     shard::NewContent content;
-    content.content = content_;
+    content.content = id_.content();
     content.size = size;
     if (size <= client::inlineMost(policy_)) {
         content.inline_bytes = Bytes{overlay_.flat(size)};
@@ -320,10 +319,10 @@ Task<Result<>> Stream::stage(std::vector<shard::SpanWithProofs>& spans) {
     while (spans.size() - from > kMaxSpansPerCommit) {
         shard::StageSpans request;
         request.reservation = id_.reservation();
-        request.content = content_;
+        request.content = content();
         const std::size_t to = from + kMaxSpansPerCommit;
         for (; from < to; from++) request.spans.push_back(spans[from]);
-        CO_TRY_OK(co_await client_.metadata.stageSpans(std::move(request)));
+        CO_TRY_OK(co_await client_.metadata.contents.stageSpans(std::move(request)));
     }
     spans.erase(spans.begin(), spans.begin() + static_cast<std::ptrdiff_t>(from));
     co_return Ok{};

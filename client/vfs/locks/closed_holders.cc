@@ -1,7 +1,7 @@
 #include "client/vfs/locks/closed_holders.h"
 
-#include <algorithm>
 #include "client/vfs/vfs.h"
+#include "core/base/backoff.h"
 
 namespace skua::vfs {
 
@@ -12,22 +12,21 @@ constexpr u64 kFirstAskAgain = kMillisecond / 2, kLongestAskAgain = 32 * kMillis
 
 } // namespace
 
-Task<> ClosedHolders::awaitRelease(NodePtr node, FileLock wanted, const std::function<bool()>& gone) {
+Task<> ClosedHolders::awaitRelease(const Call& call, NodePtr node, FileLock wanted) {
     wanted.client = vfs_.client.options.client;
     const u64 until = vfs_.clock.now().value + kAwaitHoldersFor;
-    const auto patient = [&] { return !gone() && vfs_.clock.now().value < until; };
+    const auto patient = [&] { return !call.gone() && !call.interrupted() && vfs_.clock.now().value < until; };
     while (node->locks && lockHolderHere(vfs_, *node, wanted) && patient()) {
         const bool closing = co_await vfs_.front.stillClosing(node->locks);
         if (!closing) break;
     }
-    if (lockHolderHere(vfs_, *node, wanted) || node->oursAlone()) co_return Ok{};
+    if (lockHolderHere(vfs_, *node, wanted) || node->oursAlone()) co_return;
     u64 question = 0;
-    for (u64 pause = kFirstAskAgain; patient(); pause = std::min(2 * pause, kLongestAskAgain)) {
-        question = co_await vfs_.client.metadata.locks().askHolders(node->id, wanted, question);
+    for (Backoff pauses(kFirstAskAgain, kLongestAskAgain); patient();) {
+        question = co_await vfs_.client.metadata.locks.askHolders(node->id, wanted, question);
         if (question == 0) break;
-        co_await sleepFor(vfs_.clock, pause);
+        co_await sleepFor(vfs_.clock, pauses.next());
     }
-    co_return Ok{};
 }
 
 void ClosedHolders::asked(InodeId inode, u64 question) {
@@ -39,9 +38,8 @@ Task<> ClosedHolders::answer(InodeId inode, u64 question) {
     const auto known = vfs_.locksOfFiles.find(inode);
     if (auto locks = known == vfs_.locksOfFiles.end() ? nullptr : known->second.lock())
         closing = co_await vfs_.front.stillClosing(std::move(locks));
-    co_await vfs_.client.metadata.locks().answer(inode, question, closing);
+    co_await vfs_.client.metadata.locks.answer(inode, question, closing);
     answering_.erase({inode, question});
-    co_return Ok{};
 }
 
 } // namespace skua::vfs

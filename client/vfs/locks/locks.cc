@@ -28,7 +28,7 @@ bool keptHere(const Node& node) {
 }
 
 std::vector<FileLock> ownLocks(Vfs& vfs, const Node& node, const FileLock& owner) {
-    std::vector<FileLock> own = ownedBy(vfs.client.metadata.locks().of(node.id), owner);
+    std::vector<FileLock> own = ownedBy(vfs.client.metadata.locks.of(node.id), owner);
     if (node.locks)
         for (const FileLock& l : ownedBy(node.locks->here, owner)) own.push_back(l);
     return own;
@@ -49,7 +49,7 @@ Task<Result<>> release(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> lock
     if (!written && wrote) (void)co_await vfs.commits.giveUp(node, written.error());
     Result<> released = Ok{};
     if (!keptHere(*node)) {
-        auto set = co_await vfs.client.metadata.locks().set(node->id, range);
+        auto set = co_await vfs.client.metadata.locks.set(node->id, range);
         if (!set && set.code() != Code::NotSupported) released = set.error();
     }
     skua::setLock(locks->here, range);
@@ -61,10 +61,10 @@ Task<Result<std::optional<Attributes>>> setAtShard(Vfs& vfs, InodeId inode, File
     constexpr u64 kLevelWithin = 15 * kSecond, kAskAgain = 100 * kMillisecond;
     std::optional<Monotonic>& until = vfs.lockWaits.levelUntil;
     for (;;) {
-        auto set = co_await vfs.client.metadata.locks().set(inode, wanted);
+        auto set = co_await vfs.client.metadata.locks.set(inode, wanted);
         if (set.code() != Code::NotSupported) co_return set;
         if (!until) {
-            const bool begins = co_await vfs.client.metadata.features().comesSoon(Feature::kLocks);
+            const bool begins = co_await vfs.client.metadata.features.comesSoon(Feature::kLocks);
             until = {vfs.clock.now().value + (begins ? kLevelWithin : 0)};
             log::warn("locks hold between mounts only once the cluster uses level 4; see `skua admin upgrade`");
         }
@@ -82,7 +82,7 @@ Task<Result<>> seeUnderLock(Vfs& vfs, NodePtr node, Attributes now, bool everyth
 // With the file's turn. What others wrote under earlier locks is seen here afterwards, also under changes that are not committed.
 // `for_program`: so are their changes of names and other files.
 Task<Result<>> take(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted, bool for_program) {
-    vfs.client.metadata.leases().letGo(node->id);
+    vfs.client.metadata.leases.giveUp(node->id);
     CO_TRY_OK(co_await vfs.commits.makeDurable(node));
     if (!keptHere(*node)) {
         auto set = co_await setAtShard(vfs, node->id, wanted);
@@ -92,7 +92,7 @@ Task<Result<>> take(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, 
             if (seen && *set) seen = co_await seeUnderLock(vfs, node, **set, for_program);
             if (seen) co_return Ok{};
             const FileLock nothing = nothingOf(wanted);
-            (void)co_await vfs.client.metadata.locks().set(node->id, nothing);
+            (void)co_await vfs.client.metadata.locks.set(node->id, nothing);
             co_return seen;
         }
         if (set.code() != Code::NotSupported) co_return set.error();
@@ -115,21 +115,19 @@ Task<> takeBack(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, File
     }
     rest.to = end;
     if (rest.from < rest.to) (void)co_await release(vfs, node, locks, rest);
-    co_return Ok{};
 }
 
 // With the file's turn. Does nothing unless `wanted` takes the place of an exclusive lock, also of one that was lost.
 Task<> prepareToUnlock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller) {
-    const client::FileLocks& known = vfs.client.metadata.locks();
+    const client::FileLocks& known = vfs.client.metadata.locks;
     std::vector<FileLock> ending = ownedBy(known.of(node->id), wanted);
     for (const FileLock& l : ownedBy(known.lost(node->id), wanted)) ending.push_back(l);
     std::erase_if(
         ending, [&](const FileLock& l) { return l.type != LockType::kExclusive || l.to <= wanted.from || wanted.to <= l.from; });
-    if (ending.empty() || wanted.type == LockType::kExclusive) co_return Ok{};
+    if (ending.empty() || wanted.type == LockType::kExclusive) co_return;
     // At a close(), the kernel has written the pages by itself.
     const bool whole = caller.handle != 0 && ending.front().from == 0 && ending.front().to == kLockToEnd;
     co_await vfs.front.beforeUnlock(node, wanted.kind, caller, whole);
-    co_return Ok{};
 }
 
 // The owner has `lock` now, through this handle.
@@ -141,7 +139,7 @@ void noteHandle(LocksOfFile& locks, u64 handle, const FileLock& lock) {
 
 // With the file's turn.
 Task<Result<>> change(Vfs& vfs, NodePtr node, std::shared_ptr<LocksOfFile> locks, FileLock wanted, LockCaller caller,
-                      std::shared_ptr<LockWish> wish) {
+                      LockWish* wish) {
     const bool releases = wanted.type == LockType::kNone;
     const std::vector<FileLock> before = ownLocks(vfs, *node, wanted);
     co_await prepareToUnlock(vfs, node, wanted, caller);
@@ -170,12 +168,12 @@ FileLock nextToRelease(const LocksOfFile& locks, u64 handle) {
 } // namespace
 
 LocksOfFile::LocksOfFile(Vfs& vfs, InodeId inode) : vfs(vfs), inode(inode) {
-    vfs.client.metadata.watches().keep(inode.shard()); // other clients ask through the watch (closed_holders.h)
+    vfs.client.metadata.watches.keep(inode.shard()); // other clients ask through the watch (closed_holders.h)
 }
 
 LocksOfFile::~LocksOfFile() {
-    vfs.client.metadata.watches().letGo(inode.shard());
-    vfs.client.metadata.locks().forget(inode);
+    vfs.client.metadata.watches.release(inode.shard());
+    vfs.client.metadata.locks.forget(inode);
     if (const auto known = vfs.locksOfFiles.find(inode); known != vfs.locksOfFiles.end() && known->second.expired())
         vfs.locksOfFiles.erase(known);
 }
@@ -194,25 +192,22 @@ bool LockWaits::circular(u64 owner) const {
 const FileLock* lockHolderHere(Vfs& vfs, const Node& node, const FileLock& wanted) {
     if (node.locks)
         if (const FileLock* here = findConflict(node.locks->here, wanted)) return here;
-    return findConflict(vfs.client.metadata.locks().of(node.id), wanted);
+    return findConflict(vfs.client.metadata.locks.of(node.id), wanted);
 }
 
-Task<Result<>> setLock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller, std::shared_ptr<LockWish> wish) {
+Task<Result<>> setLock(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller, LockWish* wish) {
     wanted.client = vfs.client.options.client;
-    const bool releases = wanted.type == LockType::kNone;
     node->locking++;
     Result<> done = Ok{};
     if (node->pending() && !node->nameless())
         done = co_await vfs.commits.publish(node); // no shard knows it, and its id may change
-    if (!done && !releases) {
-        node->locking--;
-        co_return done;
+    if (done || wanted.type == LockType::kNone) {
+        const std::shared_ptr<LocksOfFile> locks = locksOf(vfs, *node);
+        auto turn = locks->turn.acquire();
+        co_await turn;
+        done = co_await change(vfs, node, locks, wanted, caller, wish);
+        locks->turn.release();
     }
-    const std::shared_ptr<LocksOfFile> locks = locksOf(vfs, *node);
-    auto turn = locks->turn.acquire();
-    co_await turn;
-    done = co_await change(vfs, node, locks, wanted, caller, wish);
-    locks->turn.release();
     node->locking--;
     co_return done;
 }
@@ -222,7 +217,7 @@ Task<Result<std::optional<FileLock>>> lockHolder(Vfs& vfs, NodePtr node, FileLoc
     std::optional<FileLock> holder;
     if (const FileLock* here = lockHolderHere(vfs, *node, wanted)) holder = *here;
     if (holder || node->pending() || keptHere(*node)) co_return holder;
-    auto asked = co_await vfs.client.metadata.locks().holder(node->id, wanted);
+    auto asked = co_await vfs.client.metadata.locks.holder(node->id, wanted);
     if (asked.code() == Code::NotSupported) co_return holder;
     co_return asked;
 }
@@ -233,7 +228,7 @@ bool mayHaveLocks(Vfs& vfs, const Node& node, LockKind kind, u64 owner) {
     any.kind = kind;
     any.owner = owner;
     if (node.locking > 0) return true;
-    return node.locks && (!ownLocks(vfs, node, any).empty() || !ownedBy(vfs.client.metadata.locks().lost(node.id), any).empty());
+    return node.locks && (!ownLocks(vfs, node, any).empty() || !ownedBy(vfs.client.metadata.locks.lost(node.id), any).empty());
 }
 
 Task<> releaseLocks(Vfs& vfs, NodePtr node, LockKind kind, u64 owner, LockCaller caller) {
@@ -241,28 +236,25 @@ Task<> releaseLocks(Vfs& vfs, NodePtr node, LockKind kind, u64 owner, LockCaller
     all.kind = kind;
     all.owner = owner;
     (void)co_await setLock(vfs, node, all, caller);
-    co_return Ok{};
 }
 
 Task<> releaseLocksOfHandle(Vfs& vfs, NodePtr node, u64 handle, i32 opener) {
     // The request of a killed program may still be under way. This one stays behind it.
     if (node->locking > 0 && node->pending() && !node->nameless()) (void)co_await vfs.commits.publish(node);
     const std::shared_ptr<LocksOfFile> locks = node->locks;
-    if (!locks || (node->locking == 0 && !locks->byHandle.contains(handle))) co_return Ok{};
+    if (!locks || (node->locking == 0 && !locks->byHandle.contains(handle))) co_return;
     auto turn = locks->turn.acquire();
     co_await turn;
     const LockCaller closing{0, opener, opener};
-    const std::shared_ptr<LockWish> no_wish;
     while (locks->byHandle.contains(handle)) {
         const FileLock next = nextToRelease(*locks, handle);
-        (void)co_await change(vfs, node, locks, next, closing, no_wish);
+        (void)co_await change(vfs, node, locks, next, closing, nullptr);
     }
     locks->turn.release();
-    co_return Ok{};
 }
 
 Task<> handOverLocks(Vfs& vfs, NodePtr node) {
-    if (!node->locks) co_return Ok{};
+    if (!node->locks) co_return;
     const std::vector<FileLock> all = std::exchange(node->locks->here, {});
     const auto handles = node->locks->byHandle;
     const LockCaller nobody;
@@ -272,13 +264,12 @@ Task<> handOverLocks(Vfs& vfs, NodePtr node) {
     }
     for (const auto& one : handles) // the file may have got another id
         if (node->locks && vfs.openFiles.contains(one.first)) node->locks->byHandle.insert(one);
-    co_return Ok{};
 }
 
 bool hasLostLock(Vfs& vfs, const Node& node, LockUser user) {
     // With `flock FILE COMMAND`, the command writes through a descriptor of its own.
-    const bool unlocked = vfs.client.metadata.locks().of(node.id).empty();
-    return std::ranges::any_of(vfs.client.metadata.locks().lost(node.id), [&](const FileLock& l) {
+    const bool unlocked = vfs.client.metadata.locks.of(node.id).empty();
+    return std::ranges::any_of(vfs.client.metadata.locks.lost(node.id), [&](const FileLock& l) {
         if (l.kind == LockKind::kWhole) return l.owner == user.handle || (user.writes && unlocked);
         return vfs.front.sameProcess(static_cast<pid_t>(l.pid), user.pid);
     });
@@ -286,7 +277,7 @@ bool hasLostLock(Vfs& vfs, const Node& node, LockUser user) {
 
 Task<Result<>> checkLocks(Vfs& vfs, NodePtr node, LockUser user) {
     if (!node->locks) co_return Ok{};
-    CO_TRY_OK(co_await vfs.client.metadata.locks().sure(node->id));
+    CO_TRY_OK(co_await vfs.client.metadata.locks.sure(node->id));
     if (hasLostLock(vfs, *node, user)) co_return Error(Code::LockLost, "this program's lock on the file was lost");
     co_return Ok{};
 }

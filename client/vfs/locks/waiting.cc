@@ -1,6 +1,7 @@
 #include "client/vfs/locks/waiting.h"
 
 #include "client/vfs/vfs.h"
+#include "core/base/backoff.h"
 
 namespace skua::vfs {
 
@@ -34,10 +35,8 @@ struct Attempt {
 };
 
 Task<> attempt(Vfs& vfs, NodePtr node, FileLock wanted, LockCaller caller, std::shared_ptr<Attempt> one) {
-    const std::shared_ptr<LockWish> wish(one, &one->wish);
-    one->result = co_await setLock(vfs, node, wanted, caller, wish);
+    one->result = co_await setLock(vfs, node, wanted, caller, &one->wish);
     one->done.set();
-    co_return Ok{};
 }
 
 // Busy: the program has got a signal.
@@ -73,8 +72,9 @@ Task<Result<>> waitFor(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, Lock
     const std::shared_ptr<LocksOfFile> locks = node->locks;
     wanted.client = vfs.client.options.client;
     u64 since = vfs.clock.now().value;
-    for (u64 pause = kFirstPause;; pause = std::min(2 * pause, kLongestPause * (1 + vfs.lockWaits.waiting / kOftenAsked))) {
-        auto released = locks->released.wait(vfs.clock, pause);
+    for (u64 attempt = 0;; attempt++) {
+        const Backoff pauses(kFirstPause, kLongestPause * (1 + vfs.lockWaits.waiting / kOftenAsked));
+        auto released = locks->released.wait(vfs.clock, pauses.after(attempt));
         (void)co_await released;
         if (call.interrupted() || call.gone()) co_return Error(Code::Busy);
         if (wanted.kind == LockKind::kRange && circular(vfs, *node, wanted, since)) co_return Error(Code::Locked);
@@ -84,14 +84,8 @@ Task<Result<>> waitFor(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, Lock
     }
 }
 
-Task<> awaitCloses(Vfs& vfs, const Call& call, NodePtr node, FileLock wanted) {
-    const std::function<bool()> gone = [&call] { return call.gone() || call.interrupted(); };
-    co_await vfs.closedHolders.awaitRelease(node, wanted, gone);
-    co_return Ok{};
-}
-
 Task<Result<>> attemptAfterCloses(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, LockCaller caller) {
-    co_await awaitCloses(vfs, call, node, wanted);
+    co_await vfs.closedHolders.awaitRelease(call, node, wanted);
     if (call.gone() || call.interrupted()) co_return Error(Code::Conflict);
     auto set = co_await attemptUnlessInterrupted(vfs, call, node, wanted, caller);
     co_return set.code() == Code::Busy ? Error(Code::Conflict) : set; // a call that does not block has no EINTR
@@ -111,7 +105,7 @@ Task<Result<>> acquireLock(Vfs& vfs, Call& call, NodePtr node, FileLock wanted, 
 Task<Result<std::optional<FileLock>>> findLock(Vfs& vfs, const Call& call, NodePtr node, FileLock wanted) {
     const auto holder = co_await lockHolder(vfs, node, wanted);
     if (!holder || !*holder) co_return holder;
-    co_await awaitCloses(vfs, call, node, wanted);
+    co_await vfs.closedHolders.awaitRelease(call, node, wanted);
     co_return co_await lockHolder(vfs, node, wanted);
 }
 

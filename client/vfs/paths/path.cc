@@ -2,6 +2,8 @@
 
 #include "client/vfs/paths/path_error.h"
 #include "client/vfs/paths/path_walk.h"
+#include "client/vfs/paths/removable.h"
+#include "core/base/text.h"
 #include "core/data/names.h"
 
 namespace skua::client {
@@ -10,12 +12,7 @@ Result<std::vector<std::string>> splitPath(std::string_view path) {
     if (path.size() > kMaxPath) return Error(Code::NameTooLong, "a path has at most 4,096 bytes");
     if (path.empty()) return Error(Code::NotFound, "a path is empty");
     std::vector<std::string> parts;
-    std::size_t from = 0;
-    while (from < path.size()) {
-        std::size_t to = path.find('/', from);
-        if (to == std::string_view::npos) to = path.size();
-        const std::string_view part = path.substr(from, to - from);
-        from = to + 1;
+    for (const std::string_view part : splitAt(path, '/')) {
         if (part.empty() || part == ".") continue;
         if (part != "..") TRY_OK(checkName(part));
         parts.emplace_back(part);
@@ -38,8 +35,7 @@ std::string parentOf(std::string_view path) {
 
 std::string lastName(std::string_view path) {
     while (path.size() > 1 && path.back() == '/') path.remove_suffix(1);
-    const auto cut = path.rfind('/');
-    return std::string(cut == std::string_view::npos ? path : path.substr(cut + 1));
+    return std::string(path.substr(path.rfind('/') + 1));
 }
 
 Result<std::string> remotePath(const std::string& text) {
@@ -75,7 +71,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
     for (auto name = walk.next(); name; name = walk.next()) {
         const InodeId dir = walk.here().attributes.inode;
         const auto named = [&] { return joinPath(textOf(way), *name); };
-        const auto entry = co_await metadata.lookup(dir, *name);
+        const auto entry = co_await metadata.inodes.lookup(dir, *name);
         if (entry.code() == Code::NotFound && walk.atLastName()) co_return Place{dir, *name, {}, named()};
         if (entry.code() == Code::NotFound && make) {
             CO_TRY_AT(textOf(way), Access access, co_await accessIn(metadata, dir, *make, S_IFDIR));
@@ -88,7 +84,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
         CO_TRY_OK_AT(named(), entry);
         CO_TRY(const bool follows, walk.follows(entry->attributes.mode));
         if (follows) {
-            CO_TRY_AT(named(), const std::string target, co_await metadata.readLink(entry->inode));
+            CO_TRY_AT(named(), const std::string target, co_await metadata.inodes.readLink(entry->inode));
             CO_TRY_OK(walk.expand(target));
         } else if (!walk.enter({*name, entry->attributes}, entry->attributes.mode)) {
             co_return Error(Code::NotDirectory, textOf(way));
@@ -98,7 +94,7 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
     if (way.size() > 1) {
         place.dir = way[way.size() - 2].attributes.inode;
     } else {
-        CO_TRY_AT(path, place.attributes, co_await metadata.getAttr(metadata.root()));
+        CO_TRY_AT(path, place.attributes, co_await metadata.inodes.getAttr(metadata.root()));
     }
     co_return place;
 }
@@ -106,6 +102,15 @@ Task<Result<Place>> resolve(Metadata& metadata, std::string path, Follow follow,
 Task<Result<Place>> resolveExisting(Metadata& metadata, std::string path, Follow follow) {
     CO_TRY(Place place, co_await resolve(metadata, path, follow));
     if (!place.exists()) co_return Error(Code::NotFound, place.path);
+    co_return place;
+}
+
+Task<Result<Place>> resolveRemovable(Metadata& metadata, std::string path) {
+    const std::string name = lastName(path), bare = joinPath(parentOf(path), name);
+    CO_TRY(Place place, co_await resolveExisting(metadata, bare, Follow::kNotLast));
+    if (place.name.empty()) co_return Error(Code::NotPermitted, "the root directory cannot be removed");
+    if (name == "." || name == "..") co_return pathError(Code::Invalid, path + ": to remove " + place.path + ", write that path");
+    if (path.ends_with('/') && !place.isDirectory()) co_return Error(Code::NotDirectory, place.path);
     co_return place;
 }
 

@@ -8,8 +8,8 @@
 #include <fstream>
 #include <future>
 #include "core/base/log.h"
+#include "core/cluster/host_messages.h"
 #include "core/data/receipt.h"
-#include "raft/messages.h"
 #include "shard/messages.h"
 #include "tests/unit/support/block_service.h"
 
@@ -450,7 +450,6 @@ Task<> hang(Store& store, std::shared_future<void> until) {
         return Ok{};
     });
     (void)co_await std::move(job);
-    co_return Ok{};
 }
 
 TEST_F(MembershipTest, ADiskThatHangsDelaysNoHeartbeatAndNoErasureOfAnother) {

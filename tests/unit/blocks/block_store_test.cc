@@ -4,6 +4,7 @@
 #include <unistd.h>
 #include <cstring>
 #include <fstream>
+#include "blocks/tools.h"
 #include "tests/unit/support/store_world.h"
 
 namespace skua::blocks {
@@ -170,7 +171,6 @@ TEST(Store, AnErasedBlocksSlotIsNotReusedWhileItIsRead) {
             static Task<> readIt(Store& store, u32 n, bool& good) {
                 const auto r = co_await store.reader().read(blockId(n), 0, 1u << 20);
                 good = r && firstBadPage(blockId(n), 0, r->data.data(), r->sums) == r->sums.size();
-                co_return Ok{};
             }
         };
         ASSERT_TRUE(runBlocking(*w.ring, Both::run(*w.store, 1 + round)));
@@ -195,7 +195,6 @@ TEST(Store, ManyBlocksShareTheirSyncs) {
             std::vector<u64> sums = sumsOf(blockId(n), data, 0, length);
             const auto r = co_await store.writer().write(blockId(n), sumOf(blockId(n), data), data, sums, 1);
             good += r.has_value();
-            co_return Ok{};
         }
     };
     ASSERT_TRUE(runBlocking(*w.ring, Many::run(*w.store, 200)));
@@ -300,6 +299,27 @@ TEST(Disk, IsRefusedToAnotherClusterAndToASecondProcessByNames) {
     const auto second = Disk::open(folder.path, kCluster);
     ASSERT_EQ(second.code(), Code::Busy);
     EXPECT_NE(second.error().detail.find(std::to_string(getpid())), std::string::npos);
+}
+
+TEST(Inspect, KeepsItsFindingsOutOfTheJson) {
+    Folder folder;
+    ASSERT_TRUE(Disk::format(folder.path, kCluster, kCapacity));
+    {
+        const auto index = Index::open(folder.path);
+        ASSERT_TRUE(index);
+        const std::vector<IndexChange> stray{{blockKey(kUnsettledTable, blockId(1)), std::string(), false}};
+        ASSERT_TRUE((*index)->commit(stray));
+    }
+    for (const bool json : {false, true}) {
+        testing::internal::CaptureStdout();
+        testing::internal::CaptureStderr();
+        const int status = inspect({.dir = folder.path, .json = json});
+        const std::string err = testing::internal::GetCapturedStderr(), out = testing::internal::GetCapturedStdout();
+        EXPECT_EQ(status, 1);
+        EXPECT_TRUE(out.starts_with(json ? "{" : "wrong: ")) << out;
+        EXPECT_TRUE(out.ends_with(json ? "\"wrong\": 1}\n" : "wrong=1\n")) << out;
+        EXPECT_EQ(err.contains("wrong: "), json) << err;
+    }
 }
 
 TEST(Disk, KeepsItsIdentity) {

@@ -1,5 +1,6 @@
 // The client library against real shards and a real coordinator in made-up time, with block services that fail.
 #include "client/data/edit.h"
+#include "client/tree/policy.h"
 #include "client/tree/remove.h"
 #include "client/tree/undelete.h"
 #include "tests/unit/support/client_world.h"
@@ -383,14 +384,12 @@ void editTwice(World& w, const std::string& path, const std::string& before) {
             edit.inode = inode;
             edit.pieces.push_back({at, bufferOf(bytes)});
             out = co_await client::editFile(w.client, std::move(edit));
-            co_return Ok{};
         }
         static Task<> all(World& w, InodeId inode, Result<Attributes>& a, Result<Attributes>& b) {
             TaskGroup group;
             group.spawn(one(w, inode, 1000, std::string(5000, 'a'), a));
             group.spawn(one(w, inode, 3000, std::string(9000, 'b'), b));
             (void)co_await group.all();
-            co_return Ok{};
         }
     };
     Result<Attributes> a = Error(Code::Invalid), b = Error(Code::Invalid);
@@ -494,7 +493,7 @@ TEST(Files, PoliciesAreInheritedDownTheTree) {
     auto dir = w.run(w.fs.stat("/p"));
     Policy own;
     own.scheme = {{~0ull, 2, 1}};
-    auto set = w.run(w.client.metadata.setPolicy(dir->inode, own));
+    auto set = w.run(client::setPolicy(w.client.metadata, dir->inode, own));
     ASSERT_TRUE(set) << set.error().message();
     EXPECT_EQ(*set, 2u);
     ASSERT_TRUE(w.put("/p/q/f", World::bytes(1u << 20)));

@@ -86,7 +86,6 @@ Task<> sendInPieces(Ring& ring, int fd, const std::string& all) {
         (void)co_await op;
         co_await sleepFor(ring, 100 * kMicrosecond);
     }
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, WaitsForAllWhenAsked) {
@@ -109,8 +108,7 @@ Task<int> receiveRaw(Ring& ring, int fd) {
 }
 Task<> cancelSoon(Ring& ring, int fd) {
     co_await sleepFor(ring, kMillisecond);
-    (void)co_await ring.cancel(fd);
-    co_return Ok{};
+    ring.cancelNow(fd);
 }
 
 TEST_P(AnyRing, CancelsWhatIsUnderWayOnAnFd) {
@@ -124,7 +122,7 @@ TEST_P(AnyRing, CancelsWhatIsUnderWayOnAnFd) {
 Task<Result<int>> fileStory(Ring& ring, int fd) {
     char page[4096];
     std::memset(page, 7, sizeof page);
-    CO_TRY(int wrote, co_await ring.writeAndSync(fd, page, sizeof page, 4096));
+    CO_TRY(int wrote, co_await ring.write(fd, page, sizeof page, 4096));
     char head[] = "ab", tail[] = "cd";
     const iovec parts[] = {{head, 2}, {tail, 2}};
     CO_TRY(int vector, co_await ring.writev(fd, parts, 0));
@@ -147,7 +145,7 @@ TEST_P(AnyRing, WritesAndReadsFiles) {
 }
 
 Task<Result<int>> writeTo(Ring& ring, int fd) {
-    CO_TRY(int n, co_await ring.writeAndSync(fd, "x", 1, 0));
+    CO_TRY(int n, co_await ring.write(fd, "x", 1, 0));
     co_return n;
 }
 
@@ -164,7 +162,6 @@ TEST_P(AnyRing, TellsWhatTheKernelSaid) {
 Task<> noteAfter(Clock& clock, u64 ns, std::string& order, char what) {
     co_await sleepFor(clock, ns);
     order += what;
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, FiresTimersInTheirOrder) {
@@ -181,7 +178,6 @@ TEST_P(AnyRing, FiresTimersInTheirOrder) {
 Task<> waitFor(Event& event) {
     Event::Waiter set = event.wait();
     (void)co_await set;
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, RunsWhatOtherThreadsPost) {
@@ -218,7 +214,6 @@ Task<int> manyAtOnce(Ring& ring, int fd, int n) {
             Operation op = ring.poll(fd, POLLOUT);
             (void)co_await op;
             ready += op.result() > 0;
-            co_return Ok{};
         }
     };
     TaskGroup group;
@@ -238,7 +233,6 @@ Task<> holdUntil(std::shared_ptr<int> what, Event& event) {
     auto waiting = event.wait();
     (void)co_await waiting;
     (void)what;
-    co_return Ok{};
 }
 
 TEST(TaskGroup, LetsGoOfWhatATaskHeldWhenItEnds) {
@@ -285,7 +279,7 @@ TEST_P(AnyRing, HasGuests) {
 
 TEST(Ring, GivesEntriesWithoutWhatWasInThemBefore) {
     auto ring = Ring::makeOrExit({.entries = 4, .sqe128 = true});
-    for (int i = 0; i < 20; i++) {
+    for (int i = 0; i < 20; i++) { // entry() submits a full queue, and then uses its entries again
         io_uring_sqe* e = ring->entry();
         const auto* bytes = reinterpret_cast<const unsigned char*>(e);
         EXPECT_TRUE(std::all_of(bytes, bytes + 2 * sizeof *e, [](unsigned char b) { return b == 0; })) << i;
@@ -293,7 +287,6 @@ TEST(Ring, GivesEntriesWithoutWhatWasInThemBefore) {
         io_uring_prep_nop(e);
         io_uring_sqe_set_data(e, nullptr);
         e->flags = 0;
-        io_uring_submit(&ring->raw());
     }
 }
 
@@ -320,12 +313,10 @@ Task<> sendInHalves(Ring& ring, int fd, std::string& bytes, int& sent) {
     Operation sending = ring.sendmsg(fd, &message, MSG_WAITALL);
     (void)co_await sending;
     sent = sending.result();
-    co_return Ok{};
 }
 
 Task<> receiveWhole(Ring& ring, int fd, std::string& into) {
     (void)co_await ring.recv(fd, into.data(), into.size(), MSG_WAITALL);
-    co_return Ok{};
 }
 
 TEST_P(AnyRing, SendsAndReceivesMoreThanASocketHoldsInBothDirectionsAtOnce) {
@@ -349,7 +340,6 @@ Task<u64> addInThreads(Ring& ring, Offload& offload, u64 n) {
         static Task<> add(Offload& offload, u64 i, std::vector<u64>& to) {
             Offload::Job job = offload.run([&] { to[i] = i * i; });
             co_await job;
-            co_return Ok{};
         }
     };
     TaskGroup group;
@@ -394,7 +384,6 @@ TEST(Signals, TellOfTheFirstOne) {
 Task<> dismissSoon(Ring& ring, Signals& signals) {
     co_await sleepFor(ring, kMillisecond);
     signals.dismiss();
-    co_return Ok{};
 }
 
 TEST(Signals, CanBeDismissed) {

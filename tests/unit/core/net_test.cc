@@ -2,8 +2,8 @@
 // network may do to us.
 #include <arpa/inet.h>
 #include <fcntl.h>
-#include "core/net/dial.h"
-#include "core/net/shared_payloads.h"
+#include "core/net/local/shared_payloads.h"
+#include "core/net/sockets/dial.h"
 #include "tests/unit/support/net_fixture.h"
 
 namespace skua::net {
@@ -73,14 +73,12 @@ Task<> callInto(Pool& pool, Address to, std::string body, u64 limit_ns, std::vec
     Message m{Kind::kGroup, std::move(body), {}};
     auto reply = co_await pool.call(to, std::move(m), limit_ns);
     to_results.push_back(std::move(reply));
-    co_return Ok{};
 }
 
 Task<> callWithPayload(Pool& pool, Address to, Buffer payload, std::vector<Result<Message>>& to_results) {
     Message m{Kind::kBlocks, "keep", std::move(payload)};
     auto reply = co_await pool.call(to, std::move(m), 0);
     to_results.push_back(std::move(reply));
-    co_return Ok{};
 }
 
 TEST_F(Net, HasAThousandCallsInFlight) {
@@ -211,12 +209,12 @@ TEST_F(Net, RefusesAnAddressThatIsTaken) {
     EXPECT_NE(std::string::npos, r.error().detail.find(server.address().text));
 }
 
-TEST_F(Net, MayHaveSeveralConnectionsToOneAddress) {
-    Pool wide(*ring, Credentials::server(keys, "registry-0"), {.connections_per_address = 3});
-    for (int i = 0; i < 9; i++) ASSERT_TRUE(runBlocking(*ring, wide.call(server.address(), {Kind::kBlocks, "x", {}}, kSecond)));
-    EXPECT_EQ(3u, server.connections());
+TEST_F(Net, CallsOfAServerShareOneConnection) {
+    Pool own(*ring, Credentials::server(keys, "registry-0"));
+    for (int i = 0; i < 9; i++) ASSERT_TRUE(runBlocking(*ring, own.call(server.address(), {Kind::kBlocks, "x", {}}, kSecond)));
+    EXPECT_EQ(1u, server.connections());
     EXPECT_EQ(Role::kServer, echo.last.role);
-    runBlocking(*ring, wide.stop());
+    runBlocking(*ring, own.stop());
 }
 
 TEST_F(Net, ClosesWhatIsIdle) {

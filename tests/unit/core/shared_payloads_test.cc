@@ -1,5 +1,5 @@
 // Replies whose payloads are in memory that server and client share.
-#include "core/net/shared_payloads.h"
+#include "core/net/local/shared_payloads.h"
 
 #include <fcntl.h>
 #include "tests/unit/support/net_fixture.h"
@@ -33,7 +33,6 @@ protected:
         Message request{Kind::kBlocks, "keep", {}};
         const auto reply = co_await pool.call(server.address(), std::move(request), kMinute);
         if (reply) got = reply->payload;
-        co_return Ok{};
     }
     std::size_t shared = 0;
 };

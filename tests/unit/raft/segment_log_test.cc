@@ -123,7 +123,6 @@ TEST(SegmentFormat, ALogTruncatedAnywhereNeverForgetsSilently) {
             const auto entries = scan.entries;
             if (scan.corrupt) {
                 EXPECT_FALSE(scan.trouble.empty());
-                EXPECT_FALSE(scan.suspect.empty()) << "segment " << segment << " cut at " << cut;
                 continue;
             }
             ASSERT_TRUE(isPrefix(entries, whole.payloads));
@@ -148,7 +147,7 @@ TEST(SegmentFormat, AFlippedByteOfWhatWasDurableIsAlwaysTold) {
             const auto entries = scan.entries;
             if (scan.corrupt) {
                 told++;
-                EXPECT_FALSE(scan.suspect.empty()) << "segment " << segment << " byte " << at << ": " << scan.trouble;
+                EXPECT_FALSE(scan.trouble.empty()) << "segment " << segment << " byte " << at;
                 continue;
             }
             ASSERT_TRUE(isPrefix(entries, whole.payloads)) << "segment " << segment << " byte " << at;
@@ -183,7 +182,7 @@ TEST(SegmentFormat, WhatTheDiskRefusesToReadIsDamageWhereverAWriteMayStand) {
             }
             told++;
             EXPECT_TRUE(scan.corrupt) << "segment " << s.number << " byte " << bad;
-            EXPECT_FALSE(scan.suspect.empty()) << "segment " << s.number << " byte " << bad;
+            EXPECT_FALSE(scan.trouble.empty()) << "segment " << s.number << " byte " << bad;
         }
     EXPECT_GT(told, 8u);
 }
@@ -309,7 +308,6 @@ Task<> appendOne(SegmentLog& log, std::string payload, int& done) {
     auto ok = co_await log.append(std::move(records));
     EXPECT_TRUE(ok);
     done++;
-    co_return Ok{};
 }
 
 TEST_F(SegmentLogTest, SeveralAppendsAtOnceBecomeDurableInOrder) {
@@ -383,7 +381,6 @@ TEST_F(SegmentLogTest, ADamagedLogTakesNothingMoreAndSaysWhere) {
     file.close();
     auto log = open(got);
     EXPECT_NE(log->trouble().find("segment 1"), std::string::npos) << log->trouble();
-    EXPECT_TRUE(log->suspects().contains(kA));
     EXPECT_FALSE(append(*log, kA, "more"));
 }
 
@@ -397,7 +394,6 @@ TEST_F(SegmentLogTest, ASectorThatCannotBeReadIsDamageAlsoInTheLastWrite) {
     auto log = open(got);
     EXPECT_EQ(got.size(), 4u);
     EXPECT_NE(log->trouble().find("cannot be read"), std::string::npos) << log->trouble();
-    EXPECT_TRUE(log->suspects().contains(kA));
     EXPECT_FALSE(append(*log, kA, "more"));
 }
 
@@ -431,7 +427,6 @@ TEST_F(SegmentLogTest, AMissingLastSegmentIsDamageNotATear) {
         std::filesystem::remove(last);
         auto log = open(got);
         EXPECT_NE(log->trouble().find("is missing"), std::string::npos) << log->trouble();
-        EXPECT_EQ(log->suspects().contains(kA), entries == 90);
         EXPECT_FALSE(append(*log, kA, "more"));
         log.reset();
         std::filesystem::remove_all(dir);
@@ -549,7 +544,6 @@ TEST_F(SegmentLogTest, ASegmentWhoseFirstWriteNeverLandedIsMissedByNobody) {
 Task<> sleepFor(Ring& ring, u64 ns) {
     Sleep nap(ring, ns);
     co_await nap;
-    co_return Ok{};
 }
 
 Task<> untilCramped(Ring& ring, SegmentLog& log) {
@@ -557,7 +551,6 @@ Task<> untilCramped(Ring& ring, SegmentLog& log) {
         Sleep nap(ring, kMillisecond);
         co_await nap;
     }
-    co_return Ok{};
 }
 
 TEST_F(SegmentLogTest, OnAFullDiskAnAppendWaitsUnacknowledgedAndGoesOnWhenThereIsRoom) {
@@ -602,7 +595,6 @@ TEST_F(SegmentLogTest, WhatWaitsForRoomWhenTheProcessEndsWasNeverAcknowledged) {
         auto one = [](SegmentLog& l, std::string payload, Result<>& answer) -> Task<> {
             std::vector<RecordToWrite> records{{RecordKind::kEntry, kA, 0, std::move(payload)}};
             answer = co_await l.append(std::move(records));
-            co_return Ok{};
         };
         for (std::size_t i = 0; i < answers.size(); i++)
             tasks.spawn(one(*log, std::to_string(i) + std::string(3000, 'z'), answers[i]));
@@ -632,7 +624,6 @@ TEST_F(SegmentLogTest, OnAFullDiskDroppedSegmentsAreUsedAgain) {
             Sleep nap(on, kMillisecond);
             co_await nap;
         }
-        co_return Ok{};
     };
     TaskGroup tasks;
     tasks.spawn(drop(*ring, *log, done));
@@ -665,7 +656,6 @@ TEST_F(SegmentLogTest, ALogThatStartsOnAFullDiskWaitsAndForgetsNoVote) {
         auto begin = [](SegmentLog& l, bool& begun) -> Task<> {
             auto ok = co_await l.begin();
             begun = ok.has_value();
-            co_return Ok{};
         };
         bool begun = false;
         tasks.spawn(begin(*log, begun));

@@ -4,9 +4,9 @@
 #include "core/data/name_order.h"
 #include "s3/store/multipart.h"
 #include "s3/store/walk.h"
-#include "shard/check/invariants.h"
 #include "shard/content/uploads.h"
 #include "shard/names/order.h"
+#include "tests/common/shard_invariants.h"
 #include "tests/unit/support/keyed_client.h"
 
 namespace skua::test {
@@ -28,7 +28,6 @@ Task<> removing(s3::Tree& tree, std::string key, u64 after_ns = 0) {
     co_await sleepFor(tree.client.clock, after_ns);
     const auto removed = co_await s3::removeObject(tree, "data", key, std::nullopt);
     EXPECT_TRUE(removed);
-    co_return Ok{};
 }
 
 Task<> creating(s3::Tree& tree, std::string key) {
@@ -36,7 +35,6 @@ Task<> creating(s3::Tree& tree, std::string key) {
     const s3::NewObject object{"data", key, {}};
     const auto made = co_await s3::storeObject(tree, object, none);
     EXPECT_TRUE(made);
-    co_return Ok{};
 }
 
 class S3Store : public testing::Test {
@@ -307,7 +305,7 @@ TEST_F(S3Store, PartsInAnyOrderBecomeAFileWithoutAWrittenBlock) {
     shard::Spans::Reply spans;
     ASSERT_TRUE(wire::decode(w.cluster.askBytes(group, {}, net::encodeRequest(all), true, false).body, spans));
     EXPECT_EQ(spans.spans.size(), 4u);
-    EXPECT_EQ(w.run(w.client.metadata.spans(begun.name.content, kFirstGeneration, 0, 64)).code(), Code::Stale);
+    EXPECT_EQ(w.run(w.client.metadata.contents.spans(begun.name.content, kFirstGeneration, 0, 64)).code(), Code::Stale);
 
     client::UploadInfo chosen = now(begun.name);
     chosen.parts.erase(chosen.parts.begin() + 2);

@@ -5,10 +5,11 @@
 #include <cstdlib>
 #include <filesystem>
 #include "client/admin/leaders.h"
-#include "client/cli/cluster/local_cluster.h"
-#include "client/cli/command.h"
+#include "client/cli/all.h"
 #include "client/cli/interrupt.h"
 #include "client/cli/modes.h"
+#include "client/host/files.h"
+#include "client/local/local_cluster.h"
 #include "core/base/durable.h"
 
 namespace skua::cli {
@@ -64,7 +65,7 @@ TEST(Paths, InSkuaBeginWithSkuaOrASlash) {
 TEST(LocalCluster, TellsAReusedPidFromItsOwnProcess) {
     Scratch scratch;
     std::filesystem::create_directories(scratch.dir + "/run");
-    const LocalCluster cluster(scratch.dir);
+    const local::LocalCluster cluster(scratch.dir);
     cluster.remember("shard-0", getpid());
     EXPECT_EQ(cluster.running("shard-0"), getpid());
     ASSERT_TRUE(durable::writeFile(cluster.path("run/shard-0.pid"), std::to_string(getpid()) + " 1\n"));
@@ -74,13 +75,18 @@ TEST(LocalCluster, TellsAReusedPidFromItsOwnProcess) {
     EXPECT_FALSE(cluster.running("never-started"));
 }
 
+TEST(LocalCluster, IsInTheCurrentFolderIfItsConfigurationIs) {
+    EXPECT_EQ(local::LocalCluster::of("skua.conf").path("run"), "./run");
+    EXPECT_EQ(local::LocalCluster::of("/srv/c/skua.conf").path("run"), "/srv/c/run");
+}
+
 TEST(LocalCluster, ChangesOneLineOfItsConfiguration) {
     Scratch scratch;
-    const LocalCluster cluster(scratch.dir);
+    const local::LocalCluster cluster(scratch.dir);
     ASSERT_TRUE(cluster.configure("registry", "127.0.0.1:1"));
     ASSERT_TRUE(cluster.configure("key", "local.key"));
     ASSERT_TRUE(cluster.configure("registry", "127.0.0.1:2"));
-    const std::string text = readWhole(cluster.configPath());
+    const std::string text = host::readWhole(cluster.configPath());
     EXPECT_NE(text.find("registry = 127.0.0.1:2\n"), text.npos);
     EXPECT_NE(text.find("key = local.key\n"), text.npos);
     EXPECT_EQ(text.find("127.0.0.1:1\n"), text.npos);
@@ -118,6 +124,21 @@ TEST(Commands, EachHasHelpAndAnExample) {
     for (const FlagInfo& info : f.describe())
         if (info.name == "PATH") found = info.positional && info.required && info.takes_value;
     EXPECT_TRUE(found);
+}
+
+TEST(Commands, ClusterUpReportsAMissingMountPointBeforeItMakesTheCluster) {
+    Scratch scratch;
+    Flags root("skua", "test");
+    Settings settings;
+    Commands all(root, settings);
+    addCluster(all);
+    ASSERT_TRUE(root.tryParse({"cluster", "up", "--dir", scratch.dir + "/cluster", "--mount", scratch.dir + "/missing"}));
+    testing::internal::CaptureStderr();
+    const int code = all.run();
+    const std::string said = testing::internal::GetCapturedStderr();
+    EXPECT_EQ(code, kFailed);
+    EXPECT_TRUE(said.contains("/missing: No such file or directory; create it with mkdir -p ")) << said;
+    EXPECT_FALSE(std::filesystem::exists(scratch.dir + "/cluster"));
 }
 
 TEST(Commands, AreNamedByWhatComesNearest) {

@@ -1,6 +1,7 @@
 // Mirrors between two volumes of one World, with interruptions anywhere.
 #include "client/tree/snapshots/mirror.h"
 
+#include "client/tree/policy.h"
 #include "client/tree/snapshots/changes.h"
 #include "core/data/name_order.h"
 #include "core/store/kv_memory.h"
@@ -178,7 +179,7 @@ TEST_F(Mirrors, AChangeBySomebodyElseDuringARoundNeverEntersACompleteCopy) {
     const auto interrupt = [&] {
         expectEqualAfterARound({.overwrite = true, .verify = true});
         overwrite("/v/edited", 0, std::to_string(processes));
-        for (u64 requests = 1; !client::Mirror(w.client, w.volume, w.client, copy, state).hasBegun(); requests++)
+        for (u64 requests = 1; client::Mirror(w.client, w.volume, w.client, copy, state).unfinished() == SnapshotId{}; requests++)
             ASSERT_FALSE(round({}, requests));
     };
     for (const auto& change : changes) {
@@ -250,7 +251,7 @@ TEST_F(Mirrors, AFileOverTheTargetsQuotaStopsItOnlyUntilThatFileIsRemoved) {
     Policy quota;
     quota.quota_bytes = 1u << 20;
     quota.quota_root = copy.id;
-    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(copy.id, quota)));
+    ASSERT_TRUE(w.run(client::setPolicy(w.client.metadata, copy.id, quota)));
     expectEqualAfterARound({.overwrite = true});
     ASSERT_TRUE(w.put("/v/huge", World::bytes(4u << 20)));
     ASSERT_EQ(round().code(), Code::OverQuota);
@@ -264,7 +265,7 @@ TEST_F(Mirrors, APromotionDuringAnOverwriteChoosesTheLastCompleteCopy) {
     ASSERT_TRUE(w.put("/v/f", "good"));
     expectEqualAfterARound();
     ASSERT_TRUE(w.put("/copy/f", "damaged"));
-    for (u64 requests = 1; !client::Mirror(w.client, w.volume, w.client, copy, state).hasBegun(); requests++)
+    for (u64 requests = 1; client::Mirror(w.client, w.volume, w.client, copy, state).unfinished() == SnapshotId{}; requests++)
         ASSERT_FALSE(round({.overwrite = true}, requests));
     ASSERT_TRUE(w.run(client::promoteMirror(w.client, copy, tally)));
     EXPECT_EQ(w.get("/copy/f").value(), "good");
@@ -273,7 +274,8 @@ TEST_F(Mirrors, APromotionDuringAnOverwriteChoosesTheLastCompleteCopy) {
 TEST_F(Mirrors, ALargeDirectoryIsCopiedAndComparedPageByPage) {
     sizes.names = 8;
     for (int n = 0; n < 100; n++) ASSERT_TRUE(w.put("/v/" + std::to_string(n), "x"));
-    const client::DirectoryPages source(w.client.metadata, w.volume.id, sizes.names), nothing(w.client.metadata, {});
+    const client::DirectoryPages source(w.client.metadata.inodes, w.volume.id, client::Detail::kXattrs, sizes.names);
+    const client::DirectoryPages nothing(w.client.metadata.inodes, {});
     for (client::PairedPages pages(source, nothing); !pages.ended();) EXPECT_LE(w.run(pages.next()).value().left.size(), 8u);
     expectEqualAfterARound();
     for (int n = 0; n < 100; n += 2) ASSERT_TRUE(w.run(w.fs.unlink("/v/" + std::to_string(n))));
@@ -401,10 +403,10 @@ TEST_F(LargeFiles, TheCopyGetsTheFullSpansOfItsPolicy) {
     constexpr u32 kSpan = 12u << 20;
     Policy policy;
     policy.span = kSpan;
-    ASSERT_TRUE(w.run(w.client.metadata.setPolicy(copy.id, policy)));
+    ASSERT_TRUE(w.run(client::setPolicy(w.client.metadata, copy.id, policy)));
     ASSERT_TRUE(w.put("/v/f", std::string(3 * kSpan + kStep, 'x')));
     ASSERT_TRUE(round({.overwrite = true}));
-    const auto spans = w.run(w.client.metadata.open(w.run(w.fs.stat("/copy/f")).value().inode)).value().spans;
+    const auto spans = w.run(w.client.metadata.contents.open(w.run(w.fs.stat("/copy/f")).value().inode)).value().spans;
     ASSERT_EQ(spans.size(), 4u);
     EXPECT_EQ(spans.back().offset, 3 * kSpan);
 }
