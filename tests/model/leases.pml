@@ -5,7 +5,7 @@
 
    Processes
      Holder  client/meta/lease_session.cc:answered, :tree, :giveBack, :takeTurn. It may stop for any time before any line.
-     Shard   shard/ops/commit_batch.cc:apply, shard/sharing/leases.cc:inTheWay, :end, shard/state.cc:recallLeases. A new leader has
+     Shard   shard/ops/commit_batch.cc:apply, :EndLeases, shard/sharing/leases.cc:inTheWay, shard/state.cc:recallLeases. A new leader has
              forgotten the recalls.
      Time    one clock for all; the holder's margin stands for clocks that drift.
 

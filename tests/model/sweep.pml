@@ -8,8 +8,8 @@
               commits the content with the span of block 1. It may stop for ever, or for hours, before any line.
               (client/data/writer.cc)
      Editor   another client, or repair, with reservation 1: writes block 2 of the same content in the place of
-              block 1. (shard/content/contents_edit.cc:edit, shard/content/contents_blocks.cc:replaceBlock)
-     Shard    what its log applies, one entry a step: shard/content/reservations.cc:make, :use, :useContent, :useBlocks,
+              block 1. (shard/content/contents_edit.cc:edit, shard/ops/replace_block.cc:apply)
+     Shard    what its log applies, one entry a step: shard/ops/reserve_ids.cc:apply, shard/content/reservations.cc:use, :useContent, :useBlocks,
               shard/content/contents.cc:stage, :make, :toPast, :restore, :die, shard/content/contents_blocks.cc:fates, and the
               expiry rows (shard/names/expiry.cc:purge) of reservations, staged, past and replaced.
      Service  one disk: blocks/store/write/writer.cc:makeDurable, blocks/work/sweep.cc:sweep, :ask,
